@@ -211,12 +211,13 @@ export class BatchWriter {
   }
 
   #closeBatch(): ClosedBatch {
-    const { failpoints } = this.#options;
+    const { clock, failpoints } = this.#options;
     const batch = this.#batch;
     const bytes = this.#bytes;
     this.#gathering?.cancel();
     this.#gathering = undefined;
     this.#isDue = false;
+    this.#closedAt = clock.now();
     failpoints?.hit('commitBeforePreCommitHook');
     const summary = this.#options.summary();
     batch.put(SUMMARY_KEY, summary);

@@ -319,6 +319,7 @@ test('commits are collected until they are due, large enough, or waited for', as
   expect(table.get(recordKey(3, 0)), 'after a pause').toBeDefined();
   clock.advance(BATCH_INTERVAL_MS - BATCH_SOON_MS);
   expect(await commit(5)).toBe(0);
+  expect(table.get(recordKey(4, 0)), 'not before the interval is over').toBeUndefined();
   clock.advance(BATCH_SOON_MS);
   expect(await commit(6)).toBe(0);
   expect(table.get(recordKey(5, 0)), 'at its end').toBeDefined();
