@@ -57,7 +57,9 @@ const CONTENT_TYPE = /^application\/grpc(?:[+;]|$)/;
 
 export class RequestHeads {
   readonly #decoder: HeaderDecoder;
-  readonly #kept = new Map<string, RequestHead>();
+  readonly #kept = new Map<string, KeptHead>();
+  /** The head that was found last. Comparing with it costs less than making a key. */
+  #last: KeptHead | undefined;
   #keptVersion = 0;
 
   constructor(decoder: HeaderDecoder) {
@@ -67,24 +69,36 @@ export class RequestHeads {
   /** Throws ConnectionError if the block cannot be read. */
   read(block: Buffer): RequestHead | NoHead {
     if (block.length > BLOCK_KEPT_BYTES_MAX) return readHead(this.#decoder.decode(block));
-    if (this.#keptVersion !== this.#decoder.tableVersion) this.#kept.clear();
+    if (this.#keptVersion !== this.#decoder.tableVersion) this.#forget();
+    if (this.#last !== undefined && isSame(block, this.#last.block)) return this.#last.head;
     const key = block.toString('latin1');
-    const kept = this.#kept.get(key);
-    if (kept !== undefined) return kept;
-    const before = this.#decoder.tableVersion;
+    this.#last = this.#kept.get(key);
+    if (this.#last !== undefined) return this.#last.head;
     const head = readHead(this.#decoder.decode(block));
-    this.#keptVersion = this.#decoder.tableVersion;
     // A block that changes the table must be decoded each time.
-    if (
-      before === this.#keptVersion &&
-      typeof head === 'object' &&
-      'path' in head &&
-      this.#kept.size < HEADS_KEPT_MAX
-    ) {
-      this.#kept.set(key, head);
-    }
+    const hasRoom = this.#keptVersion === this.#decoder.tableVersion && this.#kept.size < HEADS_KEPT_MAX;
+    if (hasRoom && typeof head === 'object' && 'path' in head) this.#kept.set(key, { block: key, head });
     return head;
   }
+
+  /** The table has changed, so the same bytes may stand for other headers. */
+  #forget(): void {
+    if (this.#kept.size > 0) this.#kept.clear();
+    this.#last = undefined;
+    this.#keptVersion = this.#decoder.tableVersion;
+  }
+}
+
+interface KeptHead {
+  /** A character for each byte. */
+  readonly block: string;
+  readonly head: RequestHead;
+}
+
+function isSame(bytes: Buffer, text: string): boolean {
+  if (bytes.length !== text.length) return false;
+  for (let at = 0; at < text.length; at++) if (bytes[at] !== text.charCodeAt(at)) return false;
+  return true;
 }
 
 export function readHead(fields: readonly HeaderField[] | undefined): RequestHead | NoHead {
