@@ -11,6 +11,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import { basename, join, relative, resolve } from 'node:path';
 import type { Plugin, UserConfig } from 'vite';
+import { withLazyAssertions, withPlainMembers } from './build/index.ts';
 
 const ROOT = import.meta.dirname;
 const OUT = resolve(ROOT, '../dist');
@@ -46,6 +47,17 @@ function callers(): Plugin {
   };
 }
 
+/** Programs hold objects of `client` and `embedded`, so their members stay private. `gen` has none. */
+function cheaperCode(): Plugin {
+  return {
+    name: 'cheaper-code',
+    transform(code, id) {
+      const isServer = /^(?!client|embedded|gen)\w+\/.*\.ts$/.test(relative(ROOT, id));
+      return isServer ? { code: withLazyAssertions(id, withPlainMembers(id, code)), map: null } : undefined;
+    },
+  };
+}
+
 const config: UserConfig = {
   root: ROOT,
   publicDir: false,
@@ -58,6 +70,7 @@ const config: UserConfig = {
     minify: false,
     sourcemap: 'hidden',
     rolldownOptions: {
+      checks: { bundlerTimings: false },
       // None of our modules is imported for what it does when it is loaded. So each file brings only what it uses.
       treeshake: { moduleSideEffects: (id) => id.includes('/node_modules/') },
       input: Object.fromEntries([
@@ -73,7 +86,7 @@ const config: UserConfig = {
       },
     },
   },
-  plugins: [callers()],
+  plugins: [cheaperCode(), callers()],
 };
 
 export default config;

@@ -42,6 +42,7 @@ const SIDEWAYS = new Set(['watch -> mvcc']);
 const ONLY: Readonly<Record<string, readonly string[]>> = {
   client: ['base', 'gen'],
   console: [],
+  build: [],
   cluster: ['base', 'client'],
 };
 
@@ -61,7 +62,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'prom-client': ['ops'],
   protobufjs: ['gen', 'codec', 'rpc', 'client'],
   uplot: ['console'],
-  vite: ['console'],
+  vite: ['build', 'console'],
   yaml: ['cli'],
 };
 
