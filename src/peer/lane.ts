@@ -24,6 +24,8 @@ export interface Load {
   readonly cost: number;
 }
 
+export const NO_LOAD: Load = { messages: [], cost: 0 };
+
 export class Lane {
   readonly #limits: LaneLimits;
   #waiting: Bytes[] = [];
@@ -50,6 +52,7 @@ export class Lane {
 
   /** Takes the next messages, up to `bytesMax` or one larger message, as far as the credit goes. */
   take(bytesMax: number): Load {
+    if (this.#waiting.length === 0) return NO_LOAD;
     let count = 0;
     let cost = 0;
     for (const message of this.#waiting) {
@@ -61,7 +64,9 @@ export class Lane {
     }
     this.#waitingCost -= cost;
     this.#unackedCost += cost;
-    return { messages: this.#waiting.splice(0, count), cost };
+    const messages = this.#waiting;
+    this.#waiting = count === messages.length ? [] : messages.splice(count);
+    return { messages, cost };
   }
 
   acknowledge(cost: number): void {

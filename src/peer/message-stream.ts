@@ -44,8 +44,7 @@ export class MessageStream {
 
   /** Unacknowledged frames are kept in buffers; the caller limits them. */
   write(frame: Bytes): void {
-    this.#call.write(frame);
-    this.#call.flush();
+    this.#call.writeNow(frame);
   }
 
   /** Ends this side. The peer acknowledges what it has, then the stream ends. */

@@ -15,7 +15,7 @@ import type { MemberId } from '../raft/index.ts';
 import type { OpenChannel } from './channel.ts';
 import { Complaints } from './complaints.ts';
 import { helloTo, type Identity } from './hello.ts';
-import { Lane, type Load } from './lane.ts';
+import { Lane, type Load, NO_LOAD } from './lane.ts';
 import {
   BULK_QUEUE_BYTES_MAX,
   BULK_UNACKED_BYTES_MAX,
@@ -47,7 +47,6 @@ export interface PeerLinkOptions {
   readonly excluded: (why: Exclusion) => void;
 }
 
-const NOTHING: Load = { messages: [], cost: 0 };
 const NO_COST = { urgent: 0, bulk: 0 };
 
 export class PeerLink {
@@ -117,11 +116,12 @@ export class PeerLink {
 
   /** Sends as much as the credit allows, urgent messages first. */
   flush(): void {
-    while (this.#isOpen) {
+    while (this.#isOpen && this.#urgent.waitingBytes + this.#bulk.waitingBytes > 0) {
       const urgent = this.#urgent.take(FRAME_BYTES_MAX);
-      const bulk = urgent.cost < FRAME_BYTES_MAX ? this.#bulk.take(FRAME_BYTES_MAX - urgent.cost) : NOTHING;
+      const bulk = urgent.cost < FRAME_BYTES_MAX ? this.#bulk.take(FRAME_BYTES_MAX - urgent.cost) : NO_LOAD;
       if (urgent.cost + bulk.cost === 0) {
-        this.#askForCredit();
+        // Messages wait for credit. Asks for it, unless a frame has done so.
+        if (this.#unacked.owedSince === undefined) this.#writeFrame(NO_LOAD, NO_LOAD);
         return;
       }
       this.#writeFrame(urgent, bulk);
@@ -193,12 +193,6 @@ export class PeerLink {
     this.#options.observer.sent(this.#options.peer, frame.length);
   }
 
-  /** Messages wait for credit, but no sent frame has asked for an acknowledgement: asks for one. */
-  #askForCredit(): void {
-    const waiting = this.#urgent.waitingBytes + this.#bulk.waitingBytes;
-    if (waiting > 0 && this.#unacked.owedSince === undefined) this.#writeFrame(NOTHING, NOTHING);
-  }
-
   #acknowledged(number: number): void {
     const { clock, observer, peer } = this.#options;
     const now = clock.now();
@@ -267,7 +261,7 @@ export class PeerLink {
         this.#stream.cut();
         this.#ended({ text: `no answer for ${SILENCE_MS_MAX} ms`, refused: false });
       } else if (this.#isOpen && now - askedAt >= PROBE_MS) {
-        this.#writeFrame(NOTHING, NOTHING);
+        this.#writeFrame(NO_LOAD, NO_LOAD);
       }
     });
   }

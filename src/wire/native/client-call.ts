@@ -7,11 +7,12 @@
  */
 
 import { type Bytes, Status } from '../../base/index.ts';
+import { lengthOf } from '../../codec/index.ts';
 import type { CallStatus, Message } from '../port.ts';
 import { END_OF_STREAM, ErrorCode, WINDOW_BYTES_MAX } from './frame.ts';
 import { STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES, TURN_BYTES_MAX } from './limits.ts';
 import { MessageReader } from './message-reader.ts';
-import { SendQueue } from './send-queue.ts';
+import { PREFIX_BYTES, SendQueue } from './send-queue.ts';
 import type { Sender, Transmitter } from './transmitter.ts';
 
 /** What the caller hears. */
@@ -60,15 +61,25 @@ export class ClientCall implements Sender {
   /** Sends a message. Returns false if enough is buffered: wait for `writable` before the next one. */
   write(message: Message): boolean {
     if (this.#isOver || this.#isEnding) return false;
+    const { transmitter } = this.#host;
+    const length = lengthOf(message);
+    const bytes = PREFIX_BYTES + length;
+    if (!this.hasData && bytes <= this.#sendWindow && transmitter.isFreeFor(bytes)) {
+      this.#sendWindow -= bytes;
+      transmitter.message(this.id, message, length);
+      return true;
+    }
     this.#queue.add(message);
     this.#recount();
-    if (this.#sendWindow > 0) this.#host.transmitter.ready(this);
+    if (this.#sendWindow > 0) transmitter.ready(this);
     this.#isHeldBack = this.#queueCost >= STREAM_QUEUED_BYTES_MAX;
     return !this.#isHeldBack;
   }
 
-  /** Sends at once what the server accepts, and not at the end of the turn. */
-  flush(): void {
+  /** Sends a message at once as far as the server accepts it, and not at the end of the turn. */
+  writeNow(message: Message): void {
+    this.#host.transmitter.expectFlush();
+    this.write(message);
     this.#host.transmitter.flush();
   }
 

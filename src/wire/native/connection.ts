@@ -16,6 +16,7 @@ import { type Bytes, type Clock, Status, type Timer } from '../../base/index.ts'
 import type { HeldBytes, Holder } from '../held-bytes.ts';
 import type { CallStatus, Method } from '../port.ts';
 import type { AnswerHttp } from '../server.ts';
+import { readDirectly } from './direct-socket.ts';
 import {
   ConnectionError,
   dependsOn,
@@ -129,7 +130,7 @@ export class Connection implements FrameSink, StreamHost, Resumable {
     });
     this.transmitter.control(FrameType.settings, 0, 0, ownSettings(context.streamsMax));
     this.transmitter.windowUpdate(0, windowAdded(limits.CONNECTION_WINDOW_BYTES));
-    socket.on('data', (chunk: Buffer) => this.#feed(chunk));
+    readDirectly(socket, (chunk) => this.#feed(chunk));
     // Else the socket would close itself when the client ends, and a thousand of them would do so in one turn.
     socket.allowHalfOpen = true;
     socket.on('end', () => context.turn.inTime(() => socket.destroy()));

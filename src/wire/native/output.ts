@@ -14,6 +14,7 @@
 import type { Duplex } from 'node:stream';
 import type { Bytes } from '../../base/index.ts';
 import { returnChunks } from '../../codec/index.ts';
+import { writeDirectly } from './direct-socket.ts';
 
 /** Parts of this size and larger are not copied. */
 export const PIECE_BYTES_MIN = 2048;
@@ -29,11 +30,9 @@ function takeSlab(size: number): Buffer {
   return keptSlabs[size]?.pop() ?? Buffer.allocUnsafeSlow(SLAB_BYTES[size] ?? 0);
 }
 
-function keepSlabs(slabs: readonly Buffer[]): void {
-  for (const slab of slabs) {
-    const kept = keptSlabs[SLAB_BYTES.indexOf(slab.length)];
-    if (kept !== undefined && kept.length < SLABS_KEPT_MAX) kept.push(slab);
-  }
+function keepSlab(slab: Buffer): void {
+  const kept = keptSlabs[SLAB_BYTES.indexOf(slab.length)];
+  if (kept !== undefined && kept.length < SLABS_KEPT_MAX) kept.push(slab);
 }
 
 const NO_SLAB: Buffer = Buffer.alloc(0);
@@ -85,6 +84,19 @@ export class Output {
     this.#chunks.push(...chunks);
   }
 
+  /** Writes output that is one piece of one slab, as far as the system takes it at once. writeTo() takes the rest. */
+  writeSmall(socket: Duplex): void {
+    if (this.#pieces.length > 0 || this.#chunks.length > 0 || this.#from > 0) return;
+    this.#from = writeDirectly(socket, this.#slab, this.#at);
+    this.#bytes -= this.#from;
+    if (this.#bytes > 0) return;
+    keepSlab(this.#slab);
+    this.#slabs.pop();
+    this.#slab = NO_SLAB;
+    this.#at = 0;
+    this.#from = 0;
+  }
+
   /**
    * Hands everything to the socket, which must not have been ended. `done` is called when it is written or the socket
    * is gone. Returns the number of bytes.
@@ -105,7 +117,7 @@ export class Output {
     const written = (error?: Error | null): void => {
       // After an error, the system may still read the slabs.
       if (error === undefined || error === null) {
-        keepSlabs(slabs);
+        for (const slab of slabs) keepSlab(slab);
         returnChunks(chunks);
       }
       done();

@@ -17,7 +17,7 @@ import { lengthOf } from '../../codec/index.ts';
 import { OK, STOPPED } from '../call-status.ts';
 import type { MethodObserver } from '../observer.ts';
 import type { CallStatus, Message, Method } from '../port.ts';
-import { ErrorCode, WINDOW_BYTES_MAX, writeUint32 } from './frame.ts';
+import { ErrorCode, WINDOW_BYTES_MAX } from './frame.ts';
 import { inflated } from './inflate.ts';
 import { STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES, TURN_BYTES_MAX } from './limits.ts';
 import { isOneMessage, MessageReader, messageIn, type ReadMessage } from './message-reader.ts';
@@ -306,14 +306,11 @@ export class Stream implements CallStream, Sender, Resumable {
     this.#route.observer.sent(length);
     const bytes = PREFIX_BYTES + length;
     const { transmitter } = this.#host;
-    if (
-      this.#queue === undefined &&
-      bytes <= TURN_BYTES_MAX &&
-      bytes <= this.#sendWindow &&
-      transmitter.isFreeFor(bytes)
-    ) {
+    if (this.#queue === undefined && bytes <= this.#sendWindow && transmitter.isFreeFor(bytes)) {
       this.#sendHeaders();
-      this.#sendNow(message, length);
+      this.#host.sentSomething();
+      this.#sendWindow -= bytes;
+      transmitter.message(this.id, message, length);
       return true;
     }
     (this.#queue ??= new SendQueue()).add(message);
@@ -375,18 +372,6 @@ export class Stream implements CallStream, Sender, Resumable {
     if (this.#queue !== undefined) return this.#sendWindow > 0;
     if (this.#status !== undefined) this.#sendTrailers(this.#status);
     return false;
-  }
-
-  #sendNow(message: Message, length: number): void {
-    const { transmitter } = this.#host;
-    this.#host.sentSomething();
-    const { output } = transmitter;
-    this.#sendWindow -= PREFIX_BYTES + length;
-    const at = transmitter.dataHeader(this.id, PREFIX_BYTES + length, PREFIX_BYTES);
-    output.slab[at] = 0;
-    writeUint32(output.slab, at + 1, length);
-    if (message instanceof Uint8Array) output.add(message, 0, length);
-    else for (const piece of message) output.add(piece, 0, piece.length);
   }
 
   #sendHeaders(): void {

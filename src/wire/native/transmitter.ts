@@ -13,6 +13,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { Holder } from '../held-bytes.ts';
+import type { Message } from '../port.ts';
 import {
   ConnectionError,
   ErrorCode,
@@ -26,6 +27,7 @@ import {
 import { CONTROL_BYTES_MAX, FLUSH_BYTES_MAX, OUTPUT_BYTES_MAX, TURN_BYTES_MAX } from './limits.ts';
 import { Output, PIECE_BYTES_MIN } from './output.ts';
 import { withoutTable } from './response-headers.ts';
+import { PREFIX_BYTES } from './send-queue.ts';
 import type { Flushing, Turn } from './turn.ts';
 
 /** A stream that has something to send. */
@@ -86,9 +88,24 @@ export class Transmitter implements Flushing {
     return !this.#isWriting && !this.#isClosed && this.output.bytes < OUTPUT_BYTES_MAX;
   }
 
-  /** Whether a stream may send this many bytes now, without waiting for its turn. */
+  /** Whether a stream may send this many bytes now, as one frame and without waiting for its turn. */
   isFreeFor(bytes: number): boolean {
-    return this.#ready.size === 0 && bytes <= this.#window && this.isOpen;
+    return bytes <= TURN_BYTES_MAX && this.#ready.size === 0 && bytes <= this.#window && this.isOpen;
+  }
+
+  /** Sends a message of this length. The transmitter must be free for it and its prefix. */
+  message(streamId: number, message: Message, length: number): void {
+    const { output } = this;
+    const at = this.dataHeader(streamId, PREFIX_BYTES + length, PREFIX_BYTES);
+    output.slab[at] = 0;
+    writeUint32(output.slab, at + 1, length);
+    if (message instanceof Uint8Array) output.add(message, 0, length);
+    else for (const piece of message) output.add(piece, 0, piece.length);
+  }
+
+  /** The caller is about to add output and to call flush(), so that output needs no flush at the end of the turn. */
+  expectFlush(): void {
+    this.#isScheduled = true;
   }
 
   /**
@@ -255,7 +272,7 @@ export class Transmitter implements Flushing {
   #writeAll(): boolean {
     let bytesLeft = FLUSH_BYTES_MAX;
     while (!this.#isWriting && !this.#isClosed) {
-      this.#fill();
+      if (this.#hasMore()) this.#fill();
       if (this.output.bytes === 0) return false;
       bytesLeft -= this.#write();
       if (bytesLeft <= 0 && !this.#isWriting && this.#hasMore()) return true;
@@ -287,9 +304,16 @@ export class Transmitter implements Flushing {
       this.close();
       return 0;
     }
-    this.#isWriting = true;
     this.#controlBytes = 0;
     this.#openStream = NO_STREAM;
+    const { bytes } = this.output;
+    this.output.writeSmall(this.#socket);
+    if (this.output.bytes > 0) this.#writeToStream();
+    return bytes;
+  }
+
+  #writeToStream(): void {
+    this.#isWriting = true;
     const number = ++this.#writes;
     const bytes = this.output.writeTo(this.#socket, () => {
       if (number !== this.#writes || !this.#isWriting) return;
@@ -300,6 +324,5 @@ export class Transmitter implements Flushing {
     // The system mostly takes everything at once, and the callback comes later.
     if (this.#socket.writableLength === 0) this.#isWriting = false;
     else this.#held.add(bytes);
-    return bytes;
   }
 }
