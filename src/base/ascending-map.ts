@@ -33,7 +33,8 @@ export class AscendingMap<V extends object> {
   }
 
   get(key: number): V | undefined {
-    return this.#values[this.#find(key)];
+    const at = this.#find(key);
+    return at < 0 ? undefined : this.#values[at];
   }
 
   /** Adds a key that is greater than all before it. */
@@ -48,7 +49,7 @@ export class AscendingMap<V extends object> {
   /** Removes a key and returns its value, if it was there. */
   delete(key: number): V | undefined {
     const at = this.#find(key);
-    const value = this.#values[at];
+    const value = at < 0 ? undefined : this.#values[at];
     if (value === undefined) return undefined;
     this.#values[at] = undefined;
     this.#size--;
@@ -68,10 +69,14 @@ export class AscendingMap<V extends object> {
     this.#closeHoles();
   }
 
-  /** The place of the key; -1 if it is not there. */
+  /** The place of the key; -1 if it is not there. Callers check that: an array looks -1 up as a name, slowly. */
   #find(key: number): number {
     let low = this.#begin;
     let high = this.#keys.length - 1;
+    if (low > high) return -1;
+    // Mostly the newest key is wanted, or the oldest.
+    if (this.#keys[high] === key) return high;
+    if (this.#keys[low] === key) return low;
     while (low <= high) {
       const middle = (low + high) >>> 1;
       const found = this.#keys[middle] as number;

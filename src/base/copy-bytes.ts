@@ -5,6 +5,7 @@ const LONG_BYTES = 64;
 
 /** Copies `from[at..end)` to `to[out..]`. Makes no object of short ones, which may be records by the million. */
 export function copyBytes(from: Bytes, at: number, end: number, to: Bytes, out: number): void {
-  if (end - at >= LONG_BYTES) to.set(new Uint8Array(from.buffer, from.byteOffset + at, end - at), out);
+  if (end - at === from.length) to.set(from, out);
+  else if (end - at >= LONG_BYTES) to.set(new Uint8Array(from.buffer, from.byteOffset + at, end - at), out);
   else for (let i = at, position = out; i < end; i++) to[position++] = from[i] as number;
 }

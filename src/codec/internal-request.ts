@@ -10,6 +10,7 @@
 
 import { type Author, NOBODY } from '../auth/index.ts';
 import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
+import { entryMemory } from './entry-memory.ts';
 import { ProtoReader } from './proto-reader.ts';
 import { joined, ProtoWriter } from './proto-writer.ts';
 import { varintBytes, writeVarint } from './strict.ts';
@@ -98,7 +99,7 @@ export function encodeInternalRequest({ id, kind, request, by }: InternalRequest
   const author = encodedAuthor(by);
   const headerBytes = (id === 0 ? 0 : 1 + varintBytes(id)) + author.length;
   const tag = FIELDS[kind] * 8 + LENGTH;
-  const bytes = Buffer.allocUnsafe(
+  const bytes = entryMemory.cut(
     HEADER_TAG_BYTES +
       varintBytes(headerBytes) +
       headerBytes +

@@ -3,7 +3,7 @@
 import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
 import type { Message } from '../raft/index.ts';
 import { ProtoReader } from './proto-reader.ts';
-import { joined, ProtoWriter } from './proto-writer.ts';
+import { joined, PIECE_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
 import { decodeRaftMessage, encodeRaftMessage } from './raft-message.ts';
 
 /** The cluster, the sender and the receiver. Every stream begins with it. */
@@ -88,11 +88,16 @@ export interface EncodedMessages {
   readonly quiet?: boolean;
 }
 
+/** Room for a frame without its messages. */
+const FRAME_BYTES_EXPECTED = 32;
+
 /** `frame.messages` are encoded already. */
 export function encodePeerFrame(frame: EncodedMessages): Bytes {
-  const writer = new ProtoWriter();
+  const { messages } = frame;
+  // Most frames have one small message. Then they fit into one chunk, and need not be joined.
+  const writer = new ProtoWriter(FRAME_BYTES_EXPECTED + Math.min(messages[0]?.length ?? 0, PIECE_BYTES_MIN));
   writer.boolField(4, frame.quiet === true);
-  for (const message of frame.messages.toReversed()) writer.bytesField(3, message);
+  for (let at = messages.length - 1; at >= 0; at--) writer.bytesField(3, messages[at] as Bytes);
   writer.numberField(2, frame.number);
   if (frame.hello !== undefined) writeHello(writer, frame.hello);
   return joined(writer.finish());

@@ -151,6 +151,10 @@ export class ProtoWriter {
   /** Writes a varint backwards: its first byte has the lowest bits. */
   #varint(value: number): void {
     this.#reserve(8);
+    if (value < 0x80) {
+      this.#chunk[--this.#at] = value;
+      return;
+    }
     let bytes = 1;
     for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;
     this.#at -= bytes;

@@ -92,16 +92,17 @@ function encodedVote(vote: bigint): Bytes {
 }
 
 export function encodeHardState(state: HardState): Bytes {
-  const bytes = new Uint8Array(3 + 3 * VARINT_BYTES_MAX);
   const vote = encodedVote(state.vote);
+  // The exact length: a view of a small array would move it out of V8's heap, which is slow.
+  const bytes = new Uint8Array(3 + varintBytes(state.term) + vote.length + varintBytes(state.commit));
   bytes[0] = FIELD_1;
   let at = writeVarint(bytes, 1, state.term);
   bytes[at++] = FIELD_2;
   bytes.set(vote, at);
   at += vote.length;
   bytes[at++] = FIELD_3;
-  at = writeVarint(bytes, at, state.commit);
-  return bytes.subarray(0, at);
+  writeVarint(bytes, at, state.commit);
+  return bytes;
 }
 
 export function decodeHardState(bytes: Bytes): HardState | undefined {

@@ -17,6 +17,7 @@ import {
   REFUSALS,
 } from '../raft/index.ts';
 import { decodeConfiguration, encodeConfiguration, raftEntry, storedEntry } from './configuration.ts';
+import { entryMemory } from './entry-memory.ts';
 import { formsOf, nameOf } from './member-name.ts';
 import { ProtocolError, ProtoReader } from './proto-reader.ts';
 import { joined, PIECE_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
@@ -89,13 +90,6 @@ class Fields {
   readonly proposals: Proposal[] = [];
   refusal = '';
 }
-
-type NumberField = { [Name in keyof Fields]: Fields[Name] extends number ? Name : never }[keyof Fields];
-const NONE = new Fields();
-const isNumber = (name: string): name is NumberField => typeof NONE[name as keyof Fields] === 'number';
-const NUMBERS: ReadonlyMap<number, NumberField> = new Map(
-  Object.entries(FIELD).flatMap(([name, number]) => (isNumber(name) ? [[number, name] as const] : [])),
-);
 
 export function encodeRaftMessage(message: Message): Bytes {
   const writer = new ProtoWriter(bytesExpected(message));
@@ -243,44 +237,28 @@ function bodyOf(fields: Fields): MessageBody {
 function readFields(bytes: Bytes): Fields {
   const fields = new Fields();
   const reader = new ProtoReader(bytes);
-  while (reader.next()) readField(reader, fields);
+  while (reader.next()) {
+    const { field } = reader;
+    if (field === FIELD.kind) fields.kind = reader.number();
+    else if (field === FIELD.from) fields.from = reader.halves(nameOf);
+    else if (field === FIELD.to) fields.to = reader.halves(nameOf);
+    else if (field === FIELD.term) fields.term = reader.number();
+    else if (field === FIELD.index) fields.index = reader.number();
+    else if (field === FIELD.indexTerm) fields.indexTerm = reader.number();
+    else if (field === FIELD.commit) fields.commit = reader.number();
+    else if (field === FIELD.round) fields.round = reader.number();
+    else if (field === FIELD.ticket) fields.ticket = reader.number();
+    else if (field === FIELD.flag) fields.flag = reader.bool();
+    else if (field === FIELD.agreeIndex) fields.agreeIndex = reader.number();
+    else if (field === FIELD.agreeTerm) fields.agreeTerm = reader.number();
+    else if (field === FIELD.target) fields.target = reader.halves(nameOf);
+    else if (field === FIELD.entries) fields.entries.push(readEntry(reader.message()));
+    else if (field === FIELD.confState) fields.confState = reader.bytes();
+    else if (field === FIELD.proposals) fields.proposals.push(readProposal(reader.bytes()));
+    else if (field === FIELD.refusal) fields.refusal = reader.text();
+    else reader.skip();
+  }
   return fields;
-}
-
-function readField(reader: ProtoReader, fields: Fields): void {
-  const name = NUMBERS.get(reader.field);
-  if (name !== undefined) {
-    fields[name] = reader.number();
-    return;
-  }
-  switch (reader.field) {
-    case FIELD.from:
-      fields.from = reader.halves(nameOf);
-      return;
-    case FIELD.to:
-      fields.to = reader.halves(nameOf);
-      return;
-    case FIELD.target:
-      fields.target = reader.halves(nameOf);
-      return;
-    case FIELD.flag:
-      fields.flag = reader.bool();
-      return;
-    case FIELD.entries:
-      fields.entries.push(readEntry(reader.bytes()));
-      return;
-    case FIELD.confState:
-      fields.confState = reader.bytes();
-      return;
-    case FIELD.proposals:
-      fields.proposals.push(readProposal(reader.bytes()));
-      return;
-    case FIELD.refusal:
-      fields.refusal = reader.text();
-      return;
-    default:
-      reader.skip();
-  }
 }
 
 /** raftpb.Entry, as in the log. */
@@ -294,18 +272,17 @@ function writeEntry(writer: ProtoWriter, entry: Entry): void {
   writer.messageField(FIELD.entries, end);
 }
 
-function readEntry(bytes: Bytes): Entry {
+function readEntry(reader: ProtoReader): Entry {
   let type = 0;
   let term = 0;
   let index = 0;
   let data = EMPTY_BYTES;
-  const reader = new ProtoReader(bytes);
   while (reader.next()) {
     if (reader.field === 1) type = reader.number();
     else if (reader.field === 2) term = reader.number();
     else if (reader.field === 3) index = reader.number();
     // Copied, because the log keeps entries and must not keep the whole received frame.
-    else if (reader.field === 4) data = reader.bytes().slice();
+    else if (reader.field === 4) data = entryMemory.copy(reader.bytes(), 0);
     else reader.skip();
   }
   const known = ENTRY_TYPES[type];
@@ -339,7 +316,7 @@ function readProposal(bytes: Bytes): Proposal {
   let change: ConfigurationChange | undefined;
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
-    if (reader.field === 1) data = reader.bytes().slice();
+    if (reader.field === 1) data = entryMemory.copy(reader.bytes(), 0);
     else if (reader.field === 2) change = readChange(reader.bytes());
     else reader.skip();
   }

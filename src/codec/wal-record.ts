@@ -96,8 +96,7 @@ export class WalRecordWriter {
   entry(entry: Entry): void {
     const head = this.#entryHead;
     const headBytes = writeEntryHead(head, 0, entry);
-    const headView = head.subarray(0, headBytes);
-    this.#crc = crc32c(entry.data, crc32c(headView, this.#crc));
+    this.#crc = crc32c(entry.data, crc32c(head, this.#crc, 0, headBytes));
     let at = this.#frame('entry', headBytes + entry.data.length);
     // A loop: set() is slower for so few bytes.
     for (let i = 0; i < headBytes; i++) this.#bytes[at++] = head[i] as number;
@@ -152,7 +151,7 @@ export class WalRecordWriter {
 
   #pad(end: number): void {
     this.#length = end + paddingOf(end);
-    this.#bytes.fill(0, end, this.#length);
+    for (let at = end; at < this.#length; at++) this.#bytes[at] = 0;
   }
 }
 
@@ -233,10 +232,10 @@ function paddingOf(bytes: number): number {
 }
 
 function writeUint64(to: Bytes, at: number, value: number): void {
-  let rest = value;
-  for (let i = 0; i < 8; i++) {
-    to[at + i] = rest % 256;
-    rest = Math.floor(rest / 256);
+  const high = Math.floor(value / TWO_32);
+  for (let i = 0; i < 4; i++) {
+    to[at + i] = value >> (8 * i);
+    to[at + 4 + i] = high >> (8 * i);
   }
 }
 
