@@ -99,12 +99,13 @@ export class LevelTable implements OrderedTable {
   }
 
   get(key: string): Bytes | undefined {
-    return this.#get(key, {});
+    return this.#get(key);
   }
 
-  #get(key: string, options: { readonly snapshot?: LevelSnapshot }): Bytes | undefined {
+  #get(key: string, snapshot?: LevelSnapshot): Bytes | undefined {
     try {
-      return this.#level.getSync(key, options);
+      // Options, even empty ones, are copied for each call.
+      return snapshot === undefined ? this.#level.getSync(key) : this.#level.getSync(key, { snapshot });
     } catch (error) {
       if (isCorruption(error)) throw new BackendDamagedError(this.path, errorText(error), { cause: error });
       throw error;
@@ -129,7 +130,7 @@ export class LevelTable implements OrderedTable {
     const snapshot = this.#level.snapshot();
     const iterators = new Set<LevelIterator>();
     return {
-      get: (key) => this.#get(key, { snapshot }),
+      get: (key) => this.#get(key, snapshot),
       scan: (from, to) => this.#scan(from, to, { snapshot }, iterators),
       close: async () => {
         // LevelDB keeps a snapshot for as long as an iterator reads it.

@@ -23,7 +23,6 @@ import { type Disk, type DiskFile, errorCode } from './disk.ts';
 
 // Plain file descriptors have the least overhead above the system call (20 us of 120).
 const closeFile = promisify(close);
-const dataSync = promisify(fdatasync);
 const fileSync = promisify(fsync);
 const fileStat = promisify(fstat);
 const truncateFile = promisify(ftruncate);
@@ -66,7 +65,8 @@ class NodeFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.#syncs ? dataSync(this.#fd) : Promise.resolve();
+    if (!this.#syncs) return Promise.resolve();
+    return new Promise((done, failed) => fdatasync(this.#fd, (error) => (error === null ? done() : failed(error))));
   }
 
   truncate(sizeBytes: number): Promise<void> {

@@ -47,15 +47,18 @@ const SLABS_MAX = (1 << 19) - 1;
 
 class Slab {
   readonly bytes: Bytes;
+  /** The same as bytes.buffer, which is a call into V8's runtime. */
+  readonly memory: ArrayBufferLike;
   readonly doubles: Float64Array;
   readonly words: Uint32Array;
   used = 0;
 
   constructor(bytes: number) {
     // Not zeroed: nothing behind `used` is ever read.
-    this.bytes = Buffer.allocUnsafeSlow(bytes);
-    this.doubles = new Float64Array(this.bytes.buffer);
-    this.words = new Uint32Array(this.bytes.buffer);
+    this.memory = Buffer.allocUnsafeSlow(bytes).buffer;
+    this.bytes = new Uint8Array(this.memory);
+    this.doubles = new Float64Array(this.memory);
+    this.words = new Uint32Array(this.memory);
   }
 }
 
@@ -180,19 +183,19 @@ export class RecordCache {
     const hash = recordHash(main, sub);
     const length = RECORD_HEAD_BYTES + keyValue.length;
     const generation = this.#youngest(batch);
-    const { bytes } = generation.add(hash, main, sub, length);
+    const { bytes, memory } = generation.add(hash, main, sub, length);
     const begin = generation.at + ENTRY_HEAD_BYTES;
     writeRecordValue(bytes, begin, hash, tombstone, keyValue);
-    return new Uint8Array(bytes.buffer, begin, length);
+    return new Uint8Array(memory, begin, length);
   }
 
   /** Stores a value that was read from the disk. Returns its KeyValue, a view. */
   putRead(main: number, sub: number, value: Bytes): Bytes {
     const generation = this.#youngest(0);
-    const { bytes } = generation.add(recordHash(main, sub), main, sub, value.length);
+    const { bytes, memory } = generation.add(recordHash(main, sub), main, sub, value.length);
     const begin = generation.at + ENTRY_HEAD_BYTES;
     bytes.set(value, begin);
-    return new Uint8Array(bytes.buffer, begin + RECORD_HEAD_BYTES, value.length - RECORD_HEAD_BYTES);
+    return new Uint8Array(memory, begin + RECORD_HEAD_BYTES, value.length - RECORD_HEAD_BYTES);
   }
 
   /** Marks the record as deleted by `batch`. */
@@ -209,7 +212,7 @@ export class RecordCache {
       const length = slab.words[generation.at / 4 + 3] as number;
       if (length === DELETED) return 'deleted';
       const begin = generation.at + ENTRY_HEAD_BYTES + RECORD_HEAD_BYTES;
-      return new Uint8Array(slab.bytes.buffer, begin, length - RECORD_HEAD_BYTES);
+      return new Uint8Array(slab.memory, begin, length - RECORD_HEAD_BYTES);
     }
     return undefined;
   }

@@ -21,7 +21,9 @@ const LOW_VALUES = 0x1_0000_0000;
 const HIGH_DIGITS: number = MAIN_DIGITS - LOW_DIGITS;
 const SUB_AT: number = 1 + MAIN_DIGITS;
 
-const FIRST_SUB: string = '0'.repeat(SUB_DIGITS);
+const subText = (sub: number): string => sub.toString(16).padStart(SUB_DIGITS, '0');
+/** As many as a transaction has by default. */
+const FIRST_SUBS: readonly string[] = Array.from({ length: 128 }, (_, sub) => subText(sub));
 const LAST_DIGITS: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 /** The key without its last two digits, which is the same for 256 revisions. */
 let headLast = { main: -1, text: '' };
@@ -30,7 +32,7 @@ export function recordKey(main: number, sub: number): string {
   const last = main % 256;
   const head = (main - last) / 256;
   if (headLast.main !== head) headLast = { main: head, text: `r${head.toString(16).padStart(MAIN_DIGITS - 2, '0')}` };
-  return headLast.text + LAST_DIGITS[last] + (sub === 0 ? FIRST_SUB : sub.toString(16).padStart(SUB_DIGITS, '0'));
+  return headLast.text + LAST_DIGITS[last] + (FIRST_SUBS[sub] ?? subText(sub));
 }
 
 /** The revision in a record's key; below 0 if the key has another form. */

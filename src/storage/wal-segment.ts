@@ -27,7 +27,11 @@ export const FIRST_BYTES: number = 4 * 1024 * 1024;
 const GROWTH = 4;
 /** Written and synced at a time: 0.3 ms of the main thread, and too little to delay the log's own syncs. */
 const SLICE_BYTES = 1024 * 1024;
-const ZEROS = new Uint8Array(SLICE_BYTES);
+/**
+ * Zeros are written in pieces of this size. Linux caches a file in pieces as large as the writes that made them, and
+ * each later write and sync goes through a whole piece. With pieces of 1 MiB a small append takes 1.7 times as long.
+ */
+const ZEROS = new Uint8Array(32 * 1024);
 
 export interface SegmentName {
   readonly sequence: number;
@@ -56,14 +60,14 @@ export function isSpareFileName(fileName: string): boolean {
 /** Writes zeros to [from, to) of a file, in slices, and syncs each. */
 export async function fillWithZeros(file: DiskFile, from: number, to: number): Promise<void> {
   for (let at = from; at < to; at += SLICE_BYTES) {
-    file.write(ZEROS.subarray(0, Math.min(SLICE_BYTES, to - at)), at);
+    writeZeros(file, at, Math.min(at + SLICE_BYTES, to));
     await file.sync();
   }
 }
 
-/** Writes zeros to [from, to) of a file at once, without a sync. For the length of one group. */
+/** Writes zeros to [from, to) of a file at once, without a sync. For a slice or a group. */
 export function writeZeros(file: DiskFile, from: number, to: number): void {
-  for (let at = from; at < to; at += SLICE_BYTES) file.write(ZEROS.subarray(0, Math.min(SLICE_BYTES, to - at)), at);
+  for (let at = from; at < to; at += ZEROS.length) file.write(ZEROS.subarray(0, to - at), at);
 }
 
 /** A file full of zeros that can become a segment. */

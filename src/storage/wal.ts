@@ -17,6 +17,7 @@
  * Files, records and what a crash leaves of them: docs/disk-format.md, wal-segment.ts, wal-reader.ts, wal-end.ts.
  */
 
+import { performance } from 'node:perf_hooks';
 import { assert, type Clock, type FailpointName, type Failpoints, InvariantError, present } from '../base/index.ts';
 import {
   type Entry,
@@ -334,13 +335,25 @@ export class Wal {
     while (this.#position + bytesMax > this.#room && !this.#isLargest) await this.#switch();
     const { failpoints } = this.#options;
     if (failpoints !== undefined) await this.#reach(failpoints, 'raftBeforeSave');
-    await this.#write(this.#encode(group));
+    const bytes = this.#encode(group);
+    try {
+      this.#write(bytes);
+    } catch (cause) {
+      await this.#takeBack(bytes.length);
+      throw new WalWriteError('writing failed', { cause });
+    }
     if (failpoints !== undefined) await this.#reach(failpoints, 'walBeforeSync');
-    await this.#sync();
+    const begun = performance.now();
+    await this.#file.sync();
+    this.#options.onSync?.((performance.now() - begun) / 1000);
     if (failpoints !== undefined) await this.#reach(failpoints, 'walAfterSync');
-    this.#isFresh = false;
+    this.#synced(group, bytes.length);
+    if (failpoints !== undefined) await this.#reach(failpoints, 'raftAfterSave');
+  }
 
-    this.#position += this.#writer.written.length;
+  #synced(group: WalGroup, bytes: number): void {
+    this.#isFresh = false;
+    this.#position += bytes;
     this.#crc = this.#writer.crc;
     for (const { entries, hardState, mark, lastIndex } of group.calls) {
       this.#segment.maxIndex = Math.max(this.#segment.maxIndex, entries.at(-1)?.index ?? 0);
@@ -349,7 +362,6 @@ export class Wal {
       this.#lastIndex = lastIndex;
     }
     if (this.#needsNext) this.#spares.prepare();
-    if (failpoints !== undefined) await this.#reach(failpoints, 'raftAfterSave');
   }
 
   /** A failpoint that returns an error acts like a failing disk: it ends the log. */
@@ -384,14 +396,9 @@ export class Wal {
     return writer.written;
   }
 
-  async #write(bytes: Uint8Array): Promise<void> {
+  #write(bytes: Uint8Array): void {
     const begun = performance.now();
-    try {
-      this.#file.write(bytes, this.#position);
-    } catch (error) {
-      await this.#takeBack(bytes.length);
-      throw new WalWriteError('writing failed', { cause: error });
-    }
+    this.#file.write(bytes, this.#position);
     const end = this.#position + bytes.length;
     if (end > this.#fileBytes) this.#fileBytes = end;
     this.#bytesWritten += bytes.length;
@@ -407,12 +414,6 @@ export class Wal {
     if (end > this.#fileBytes) await this.#file.truncate(this.#fileBytes);
     writeZeros(this.#file, this.#position, Math.min(end, this.#fileBytes));
     await this.#file.sync();
-  }
-
-  async #sync(): Promise<void> {
-    const begun = performance.now();
-    await this.#file.sync();
-    this.#options.onSync?.((performance.now() - begun) / 1000);
   }
 
   /**
