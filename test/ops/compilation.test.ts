@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { flagsFor } from '../../src/ops/compilation.ts';
 
 const MODULE = new URL('../../src/ops/compilation.ts', import.meta.url).href;
-const HAS_TWO_COMPILERS = Number.parseInt(process.versions.v8, 10) >= 12;
 
 /** How many times a function is called until V8 has optimized it. */
 function callsUntilOptimized(isSooner: boolean, ...options: readonly string[]): number {
@@ -27,7 +27,7 @@ test('V8 optimizes a function after fewer calls', () => {
   expect(calls(true)).toBeLessThan(calls(false) * 0.75);
 });
 
-test('a V8 with two compilers begins early with the thorough one only if that has one thread', () => {
-  const calls = (threads: number): number => callsUntilOptimized(true, '--no-maglev', `--v8-pool-size=${threads}`);
-  expect(calls(1) < calls(10) * 0.75).toBe(HAS_TWO_COMPILERS);
+test('a V8 with two compilers begins late with the thorough one only on few processors', () => {
+  const isLate = (v8: string, processors: number): boolean => flagsFor(v8, processors).join().includes('turbofan');
+  expect([isLate('13.6.233', 2), isLate('13.6.233', 3), isLate('11.3.244', 2)]).toEqual([true, false, false]);
 });
