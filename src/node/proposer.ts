@@ -135,6 +135,7 @@ export class Proposer {
    * must be decoded.
    */
   own(data: Bytes): Asked | undefined {
+    if (this.#pending.size === 0) return undefined;
     const own = this.#pending.get(internalRequestId(data) - this.#firstId)?.parts.own;
     return own?.data === data ? own : undefined;
   }

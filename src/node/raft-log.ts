@@ -372,26 +372,32 @@ export class RaftLog implements ReplicatedLog {
       owner.logged(ready.write.entries);
       void this.#write(ready.write);
     }
-    this.#send(ready.messages);
+    if (ready.messages.length > 0) this.#send(ready.messages);
     if (ready.softState !== undefined) {
       owner.leadershipChanged(ready.softState);
       this.#askForTurnEnd();
     }
-    this.#proposals.answered(ready.proposals);
+    if (ready.proposals.length > 0) this.#proposals.answered(ready.proposals);
     if (ready.softState !== undefined) this.#proposals.leaderChanged();
     if (ready.committed.length > 0) owner.committed(ready.committed);
-    for (const read of ready.reads) this.#reads.answered(read);
-    if (ready.reads.some(({ index }) => index === undefined)) this.#askForTurnEnd();
+    if (ready.reads.length > 0) this.#answerReads(ready.reads);
+  }
+
+  #answerReads(reads: Ready['reads']): void {
+    for (const read of reads) this.#reads.answered(read);
+    if (reads.some(({ index }) => index === undefined)) this.#askForTurnEnd();
   }
 
   #send(messages: readonly Message[]): void {
     const { failpoints, owner, transport } = this.#options;
+    failpoints?.hit(this.isLeader ? 'raftBeforeLeaderSend' : 'raftBeforeFollowerSend');
+    const framed: Message[] = [];
     for (const message of messages) {
       if (message.kind === 'appendEntriesAccepted') message.patient = !owner.awaitsCommits;
+      if (message.kind === 'installSnapshot') void this.#sendSnapshot(message);
+      else if (!this.#isDropped(message)) framed.push(message);
     }
-    if (messages.length > 0) failpoints?.hit(this.isLeader ? 'raftBeforeLeaderSend' : 'raftBeforeFollowerSend');
-    transport.send(messages.filter((message) => message.kind !== 'installSnapshot' && !this.#isDropped(message)));
-    for (const message of messages) if (message.kind === 'installSnapshot') void this.#sendSnapshot(message);
+    transport.send(framed);
   }
 
   #isDropped({ kind }: Message): boolean {

@@ -133,8 +133,8 @@ export class WatchableStore implements Watchable {
       throw new InvariantError(`revision ${rev} is applied after ${placement.rev}: watchers would miss some`);
     }
     placement.rev = rev;
-    const telling = new Telling(placement, this.#history, rev, events);
-    if (telling.tell(this.#limits)) {
+    const telling = placement.synced.size === 0 ? undefined : new Telling(placement, this.#history, rev, events);
+    if (telling === undefined || telling.tell(this.#limits)) {
       this.#told();
       return true;
     }
