@@ -130,7 +130,7 @@ export class Permits {
     allowsAll: true,
     refusalToGoOn: () => undefined,
     refusalToCreate: (range) =>
-      this.#rights.isOn ? this.#identity.refusalFor(call, this.#callerOf(call).refusal(range)) : undefined,
+      this.#rights.isOn ? this.#identity.refusalFor(call, this.#callerOf(call).refusalToWatch(range)) : undefined,
   });
 
   /** Rejects with the upstream's refusal. */

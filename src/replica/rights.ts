@@ -10,9 +10,10 @@
  * upstream cannot be asked, it counts for RELIED_MS.
  */
 
-import { type Clock, ERRORS, type ErrorCode, type Key, type KeyRange, prefixEnd, type Timer } from '../base/index.ts';
+import { type Clock, ERRORS, type ErrorCode, type KeyRange, prefixEnd, type Timer } from '../base/index.ts';
 import { CallError, type CallMetadata } from '../wire/index.ts';
 import { EVERYTHING, encodeRangeRequest } from './messages.ts';
+import { endOf, type Known, nameOf, WatchedRanges } from './watched-ranges.ts';
 
 /** How long a permission may be used after it was revoked. */
 export const FRESH_MS = 5000;
@@ -20,7 +21,7 @@ export const FRESH_MS = 5000;
 export const RELIED_MS = 30_000;
 
 /** How many callers are remembered. Beyond that, the one that has not asked for the longest time is forgotten. */
-const CALLERS_MAX = 10_000;
+export const CALLERS_MAX = 10_000;
 /** How many answers are remembered for one caller. */
 const RANGES_MAX = 1000;
 /** How many of a key's parts, up to a '/', are asked about. */
@@ -28,13 +29,6 @@ const PARTS_MAX = 6;
 
 /** Refusals that concern the caller. Any other error may pass. */
 const REFUSALS: readonly ErrorCode[] = ['permissionDenied', 'userEmpty', 'invalidAuthToken', 'oldAuthRevision'];
-
-interface Known {
-  readonly range: KeyRange;
-  readonly refusal: ErrorCode | undefined;
-  /** The time at which the question was sent. */
-  readonly asOf: number;
-}
 
 export interface RightsOptions {
   readonly clock: Clock;
@@ -50,7 +44,9 @@ export interface RightsOptions {
 export class CallerRights {
   readonly metadata: CallMetadata;
   readonly #rights: Rights;
+  /** A cache: any answer may leave it. */
   #known: Known[] = [];
+  #watched: WatchedRanges | undefined;
   readonly #asking = new Map<string, Promise<void>>();
   /** Functions that end the caller's watch streams. They are called when a permission is lost. */
   readonly #streams = new Set<() => void>();
@@ -67,7 +63,7 @@ export class CallerRights {
     // A refusal is not kept: the caller may have been given the permission just now.
     const known = this.#find(range, FRESH_MS);
     if (known !== undefined && known.refusal === undefined) return undefined;
-    const name = `${range.key} ${range.end ?? ''}`;
+    const name = nameOf(range);
     let asking = this.#asking.get(name);
     if (asking === undefined) {
       asking = this.#learn(range).finally(() => this.#asking.delete(name));
@@ -82,10 +78,21 @@ export class CallerRights {
     return known === undefined ? 'permissionDenied' : known.refusal;
   }
 
+  /** The same for a new watcher. Its permission is renewed until the caller's last stream ends. */
+  refusalToWatch(range: KeyRange): ErrorCode | undefined {
+    const known = this.#find(range, RELIED_MS);
+    if (known === undefined) return 'permissionDenied';
+    if (known.refusal !== undefined || !this.isHeld) return known.refusal;
+    return (this.#watched ??= new WatchedRanges()).add(known) ? undefined : 'tooManyRequests';
+  }
+
   /** Calls `end` when the caller loses a permission. Returns a function that undoes this. */
   hold(end: () => void): () => void {
     this.#streams.add(end);
-    return () => void this.#streams.delete(end);
+    return () => {
+      this.#streams.delete(end);
+      if (!this.isHeld) this.#watched = undefined;
+    };
   }
 
   get isHeld(): boolean {
@@ -93,16 +100,21 @@ export class CallerRights {
   }
 
   /**
-   * Asks again for all permitted ranges. If one is gone, or cannot be confirmed for too long, the caller's streams end.
+   * Asks again for all watched ranges. If one is gone, or cannot be confirmed for too long, the caller's streams end.
    * Clients then open them anew.
    */
   async renew(): Promise<void> {
-    const before = this.#known.filter(({ refusal }) => refusal === undefined);
-    const answers = await Promise.all(before.map((known) => this.#rights.answer(known.range, this.metadata, known)));
-    this.#known = answers;
+    const watched = this.#watched;
+    if (watched === undefined) return;
+    const answers = await watched.renew((range, before) => this.#rights.answer(range, this.metadata, before));
+    this.#known = this.#known.map((known) => {
+      const renewed = watched.get(known.range);
+      return renewed !== undefined && renewed.asOf > known.asOf ? renewed : known;
+    });
     const oldest = this.#rights.now - RELIED_MS;
     if (answers.every(({ refusal, asOf }) => refusal === undefined && asOf > oldest)) return;
     this.#known = [];
+    this.#watched = undefined;
     for (const end of this.#streams) end();
   }
 
@@ -163,9 +175,9 @@ export class Rights {
   caller(token: string, metadata: CallMetadata): CallerRights {
     const known = this.#callers.get(token);
     const caller = known ?? new CallerRights(this, token === '' ? this.#nobody : metadata);
+    if (known === undefined && this.#callers.size >= CALLERS_MAX) this.#forgetOne();
     this.#callers.delete(token);
     this.#callers.set(token, caller);
-    if (this.#callers.size > CALLERS_MAX) this.#forgetOne();
     return caller;
   }
 
@@ -241,8 +253,6 @@ function around(range: KeyRange): KeyRange[] {
   }
   return [...wider.filter((one) => holds(one, range) && !isSame(one, range)), range];
 }
-
-const endOf = ({ key, end }: KeyRange): Key => end ?? `${key}\0`;
 
 const holds = (outer: KeyRange, inner: KeyRange): boolean => outer.key <= inner.key && endOf(outer) >= endOf(inner);
 

@@ -1,22 +1,37 @@
 /** How long a replica relies on the upstream's answer about a permission. */
 
-import { expect, test } from 'vitest';
-import { ERRORS, type ErrorCode, Status } from '../../src/base/index.ts';
+import { expect, test, vi } from 'vitest';
+import { ERRORS, type ErrorCode, prefixEnd, Status } from '../../src/base/index.ts';
 import { decodeRange } from '../../src/codec/index.ts';
-import { FRESH_MS, RELIED_MS, Rights } from '../../src/replica/rights.ts';
-import { CallError, type CallMetadata } from '../../src/wire/index.ts';
+import { Identity } from '../../src/replica/identity.ts';
+import { Permits } from '../../src/replica/permits.ts';
+import { CALLERS_MAX, FRESH_MS, RELIED_MS, Rights } from '../../src/replica/rights.ts';
+import type { Upstream } from '../../src/replica/upstream.ts';
+import { WATCHED_MAX } from '../../src/replica/watched-ranges.ts';
+import { type CallContext, CallError, type CallMetadata } from '../../src/wire/index.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const ALICE: CallMetadata = new Map([['token', 'alice']]);
 const NOBODY: CallMetadata = new Map();
+const CALL: CallContext = {
+  method: '/',
+  metadata: ALICE,
+  peer: '',
+  commonName: undefined,
+  cancelled: false,
+  onCancelled: () => undefined,
+  onEnded: () => undefined,
+};
 
-/** An upstream at which alice may read the keys that begin with `prefix`. */
+/** An upstream at which alice may read the keys that begin with `prefix` or with 'own-'. */
 class World {
   readonly clock = new SimulatedClock();
   readonly asked: string[] = [];
   readonly turns: boolean[] = [];
   prefix = '/app/';
   isAway = false;
+  /** Questions that are sent now wait for this. */
+  delay: Promise<void> | undefined;
   readonly rights = new Rights(
     {
       clock: this.clock,
@@ -27,12 +42,26 @@ class World {
         if (this.isAway) throw new CallError({ code: Status.unavailable, message: 'away' });
         if (metadata !== ALICE) throw refused('userEmpty');
         this.asked.push(key);
-        throw refused(key.startsWith(this.prefix) && end !== '' ? 'futureRevision' : 'permissionDenied');
+        if (this.delay !== undefined) await this.delay;
+        const may = [this.prefix, 'own-'].some((one) => key.startsWith(one) && (end ?? key) <= prefixEnd(one));
+        throw refused(may ? 'futureRevision' : 'permissionDenied');
       },
     },
     NOBODY,
   );
   readonly alice = this.rights.caller('alice', ALICE);
+  readonly permits = new Permits(this.rights, { identity: new Identity(false) } as Upstream);
+
+  /** Asks as the watch service does for a new watcher. */
+  async watch(key: string): Promise<ErrorCode | undefined> {
+    const range = { key, end: undefined };
+    await this.alice.learn(range);
+    return this.permits.permitOf(CALL).refusalToCreate(range);
+  }
+
+  async watchOwn(count: number): Promise<void> {
+    for (let i = 0; i < count; i++) expect(await this.watch(`own-${i}`)).toBeUndefined();
+  }
 
   async refusal(key: string): Promise<ErrorCode | undefined> {
     const range = { key, end: undefined };
@@ -43,7 +72,7 @@ class World {
   /** Lets time pass and answers the questions that are sent then. */
   async pass(milliseconds: number): Promise<void> {
     this.clock.advance(milliseconds);
-    for (let i = 0; i < 20; i++) await Promise.resolve();
+    for (let i = 0; i < 50; i++) await Promise.resolve();
   }
 }
 
@@ -68,9 +97,9 @@ test('a revoked right ends reads and streams', async () => {
   const world = new World();
   await world.rights.start();
   expect(world.turns).toEqual([true]);
-  await world.refusal('/app/x');
   let ended = 0;
   const release = world.alice.hold(() => ended++);
+  await world.watch('/app/x');
   await world.pass(FRESH_MS);
   expect(ended).toBe(0);
   world.prefix = '/nothing/';
@@ -90,4 +119,69 @@ test('without the upstream the last known rights are used for a while', async ()
   await world.pass(2);
   await expect(world.refusal('/app/x')).rejects.toThrow('away');
   await expect(world.refusal('/never/asked')).rejects.toThrow('away');
+});
+
+test.each<[string, (world: World) => Promise<unknown> | undefined]>([
+  ['a wider range was refused', (world) => world.alice.learn({ key: '/', end: '0' })],
+  ['many other ranges were permitted', (world) => world.watchOwn(1100)],
+])('a watch ends with its permission after %s', async (_, meanwhile) => {
+  const world = new World();
+  const end = vi.fn<() => void>();
+  world.alice.hold(end);
+  await world.watch('/app/x');
+  await meanwhile(world);
+  await world.alice.renew();
+  expect(end).not.toHaveBeenCalled();
+  world.prefix = '/nothing/';
+  await world.alice.renew();
+  expect(end).toHaveBeenCalledOnce();
+});
+
+test('a watch that began during a renewal ends with its permission', async () => {
+  const world = new World();
+  const end = vi.fn<() => void>();
+  world.alice.hold(end);
+  await world.watchOwn(1);
+  world.delay = new Promise((resolve) => void world.clock.after(1, resolve));
+  const renewed = world.alice.renew();
+  world.delay = undefined;
+  await world.watch('/app/x');
+  await world.pass(1);
+  await renewed;
+  world.prefix = '/nothing/';
+  await world.alice.renew();
+  expect(end).toHaveBeenCalledOnce();
+});
+
+test.each([1, 200])('without the upstream, watches of %i ranges go on for a while', async (count) => {
+  const world = new World();
+  const end = vi.fn<() => void>();
+  world.alice.hold(end);
+  await world.watchOwn(count);
+  world.isAway = true;
+  await world.pass(RELIED_MS - 1);
+  await world.alice.renew();
+  expect(end).not.toHaveBeenCalled();
+  await world.pass(2);
+  await world.alice.renew();
+  expect(end).toHaveBeenCalledOnce();
+});
+
+test('watched ranges are bounded, joined, and forgotten with the last stream', { timeout: 120_000 }, async () => {
+  const world = new World();
+  const release = world.alice.hold(() => undefined);
+  await world.watchOwn(WATCHED_MAX);
+  expect(await world.watch('/app/x')).toBe('tooManyRequests');
+  world.asked.length = 0;
+  await world.alice.renew();
+  expect(await world.watch('/app/x')).toBeUndefined();
+  release();
+  await world.alice.renew();
+  expect(world.asked).toEqual(['own-0']);
+});
+
+test('a new caller is remembered when all others have streams', () => {
+  const { rights } = new World();
+  for (let i = 0; i < CALLERS_MAX; i++) rights.caller(`${i}`, ALICE).hold(() => undefined);
+  expect(rights.caller('new', ALICE) === rights.caller('new', ALICE)).toBe(true);
 });
