@@ -117,7 +117,10 @@ export class Permits {
       handler: (stream, call) => {
         if (!this.#rights.isOn) return handler(stream, call);
         const caller = this.#callerOf(call);
-        const release = caller.hold(() => stream.end(CHANGED));
+        const release = caller.hold(() => {
+          release();
+          stream.end(CHANGED);
+        });
         call.onCancelled(release);
         const before = (message: Bytes): Promise<void> | undefined => learnWatch(caller, message);
         return handler(new HeldStream(stream, { before, ended: release }), call);

@@ -15,7 +15,7 @@
 
 import { type Bytes, Fifo, type KeyRange, rangeOf } from '../base/index.ts';
 import { decodeWatchRequest } from '../codec/index.ts';
-import type { CallContext, CallStatus, DuplexHandler, DuplexStream, Message } from '../wire/index.ts';
+import type { CallContext, CallMetadata, CallStatus, DuplexHandler, DuplexStream, Message } from '../wire/index.ts';
 import { encodeWatchProgress, progressUpTo, readWatchAnswer, withWatchId } from './messages.ts';
 
 export interface SplitWatchOptions {
@@ -30,7 +30,7 @@ export interface SplitWatchOptions {
 export class SplitWatch {
   readonly #options: SplitWatchOptions;
   readonly #stream: DuplexStream;
-  readonly #call: CallContext;
+  readonly #call: SidesCall;
   readonly #here: Side;
   #upstream: Side | undefined;
   readonly #sideOf = new Map<number, Side>();
@@ -44,7 +44,7 @@ export class SplitWatch {
   constructor(options: SplitWatchOptions, stream: DuplexStream, call: CallContext) {
     this.#options = options;
     this.#stream = stream;
-    this.#call = call;
+    this.#call = new SidesCall(call);
     this.#here = new Side(this);
   }
 
@@ -79,10 +79,12 @@ export class SplitWatch {
 
   end(status?: CallStatus): void {
     this.#stream.end(status);
+    this.#call.cancel();
   }
 
   fail(error: unknown): void {
     this.#stream.fail(error);
+    this.#call.cancel();
   }
 
   /** Called when a side cannot accept more messages, or can again. */
@@ -150,6 +152,41 @@ export class SplitWatch {
     const told = this.#toldUpstream;
     this.#toldUpstream = undefined;
     return told === undefined || this.#stream.write(progressUpTo(message, Math.min(told, revision)));
+  }
+}
+
+/** The call as the sides see it. It is cancelled when one side ends the stream, so that the other cleans up. */
+class SidesCall implements CallContext {
+  readonly method: string;
+  readonly metadata: CallMetadata;
+  readonly peer: string;
+  readonly commonName: string | undefined;
+  cancelled: boolean;
+  readonly #call: CallContext;
+  readonly #listeners: (() => void)[] = [];
+
+  constructor(call: CallContext) {
+    this.method = call.method;
+    this.metadata = call.metadata;
+    this.peer = call.peer;
+    this.commonName = call.commonName;
+    this.cancelled = call.cancelled;
+    this.#call = call;
+    call.onCancelled(() => this.cancel());
+  }
+
+  onCancelled(listener: () => void): void {
+    if (this.cancelled) queueMicrotask(listener);
+    else this.#listeners.push(listener);
+  }
+
+  onEnded(listener: () => void): void {
+    this.#call.onEnded(listener);
+  }
+
+  cancel(): void {
+    this.cancelled = true;
+    for (const listener of this.#listeners.splice(0)) listener();
   }
 }
 

@@ -3,12 +3,15 @@
 import { expect, test, vi } from 'vitest';
 import { ERRORS, type ErrorCode, prefixEnd, Status } from '../../src/base/index.ts';
 import { decodeRange } from '../../src/codec/index.ts';
+import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { Identity } from '../../src/replica/identity.ts';
 import { Permits } from '../../src/replica/permits.ts';
 import { CALLERS_MAX, FRESH_MS, RELIED_MS, Rights } from '../../src/replica/rights.ts';
+import { SplitWatch } from '../../src/replica/split-watch.ts';
 import type { Upstream } from '../../src/replica/upstream.ts';
 import { WATCHED_MAX } from '../../src/replica/watched-ranges.ts';
-import { type CallContext, CallError, type CallMetadata } from '../../src/wire/index.ts';
+import { type CallContext, CallError, type CallMetadata, type DuplexHandler } from '../../src/wire/index.ts';
+import { FakeDuplexStream } from '../rpc/watch/conversation.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const ALICE: CallMetadata = new Map([['token', 'alice']]);
@@ -51,6 +54,10 @@ class World {
   );
   readonly alice = this.rights.caller('alice', ALICE);
   readonly permits = new Permits(this.rights, { identity: new Identity(false) } as Upstream);
+
+  get guardedWatch(): DuplexHandler {
+    return this.permits.watching({ kind: 'duplex', handler: () => undefined }).handler as DuplexHandler;
+  }
 
   /** Asks as the watch service does for a new watcher. */
   async watch(key: string): Promise<ErrorCode | undefined> {
@@ -184,4 +191,32 @@ test('a new caller is remembered when all others have streams', () => {
   const { rights } = new World();
   for (let i = 0; i < CALLERS_MAX; i++) rights.caller(`${i}`, ALICE).hold(() => undefined);
   expect(rights.caller('new', ALICE) === rights.caller('new', ALICE)).toBe(true);
+});
+
+test('a stream that ends for a lost permission is released', async () => {
+  const world = new World();
+  const stream = new FakeDuplexStream();
+  await world.guardedWatch(stream, CALL);
+  await world.watch('/app/x');
+  world.prefix = '/nothing/';
+  await world.alice.renew();
+  expect(stream.ended).toMatchObject({ code: Status.unavailable });
+  expect(world.alice.isHeld).toBe(false);
+});
+
+test.each(['here', 'upstream'])('both sides of a split stream are released when it ends %s', async (where) => {
+  const world = new World();
+  const stream = new FakeDuplexStream();
+  const cancelled = vi.fn<() => void>();
+  const upstream: DuplexHandler = (side, call) => {
+    call.onCancelled(cancelled);
+    if (where === 'upstream') side.onMessage(() => side.end());
+  };
+  const options = { here: world.guardedWatch, upstream, holds: () => false, reached: () => Promise.resolve() };
+  new SplitWatch(options, stream, CALL).serve();
+  await world.watch('/app/x');
+  stream.send(pb.WatchRequest.encode({ create_request: { key: Buffer.from('other') } }).finish());
+  if (where === 'here') world.prefix = '/nothing/';
+  await world.alice.renew();
+  expect([world.alice.isHeld, cancelled.mock.calls.length]).toEqual([false, 1]);
 });
