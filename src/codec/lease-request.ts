@@ -106,8 +106,10 @@ export function decodeLeaseCheckpoint(bytes: Bytes): LeaseCheckpointOperation {
 
 export function encodeLeaseCheckpoint({ checkpoints }: LeaseCheckpointOperation): Bytes {
   const writer = new ProtoWriter();
-  for (const { id, remainingTtl } of checkpoints.toReversed()) {
+  for (const { id, remainingTtl, grantedAt } of checkpoints.toReversed()) {
     const end = writer.length;
+    // Written plus one: leases from etcd's snapshots have 0, which would be left out.
+    if (grantedAt !== undefined) writer.numberField(GRANTED_AT_FIELD, grantedAt + 1);
     writer.numberField(2, remainingTtl);
     writer.bigintField(1, id);
     writer.messageField(1, end);
@@ -118,11 +120,13 @@ export function encodeLeaseCheckpoint({ checkpoints }: LeaseCheckpointOperation)
 function readCheckpoint(bytes: Bytes): Checkpoint {
   let id = 0n;
   let remainingTtl = 0;
+  let grantedAt: number | undefined;
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
     if (reader.field === 1) id = reader.bigint();
     else if (reader.field === 2) remainingTtl = reader.number();
+    else if (reader.field === GRANTED_AT_FIELD) grantedAt = reader.number() - 1;
     else reader.skip();
   }
-  return { id, remainingTtl };
+  return grantedAt === undefined ? { id, remainingTtl } : { id, remainingTtl, grantedAt };
 }

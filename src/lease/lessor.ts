@@ -58,6 +58,8 @@ class CheckpointDeadline implements Deadline {
 export interface Checkpoint {
   readonly id: bigint;
   readonly remainingTtl: number;
+  /** Only for the lease that this entry granted; undefined for any lease with the id. */
+  readonly grantedAt?: number;
 }
 
 /**
@@ -202,7 +204,8 @@ export class Lessor {
       this.#checkpointLater(timed, now);
       if (timed.at <= now) continue;
       timed.isWritten = true;
-      due.push({ id: timed.lease.id, remainingTtl: Math.ceil((timed.at - now) / 1000) });
+      const { id, grantedAt } = timed.lease;
+      due.push({ id, grantedAt, remainingTtl: Math.ceil((timed.at - now) / 1000) });
     }
     return due;
   }

@@ -13,7 +13,7 @@
 
 import { type Author, AuthStore, isAuthRequest, NOBODY } from '../auth/index.ts';
 import { type Bytes, type ErrorCode, RequestError, unreachable } from '../base/index.ts';
-import type { Lease, Leases } from '../lease/index.ts';
+import type { Checkpoint, Lease, Leases } from '../lease/index.ts';
 import {
   type CompactionJob,
   type Event,
@@ -225,10 +225,7 @@ export class Machine {
       case 'leaseRevoke':
         return finish(this.#revokeLease(request));
       case 'leaseCheckpoint':
-        for (const { id, remainingTtl } of request.checkpoints) {
-          const lease = this.leases.checkpoint(id, remainingTtl);
-          if (lease !== undefined) this.#putLease(lease);
-        }
+        for (const checkpoint of request.checkpoints) this.#checkpointLease(checkpoint);
         return this.#leaseChanged(NO_EVENTS);
       default:
         return unreachable(request);
@@ -243,6 +240,13 @@ export class Machine {
     this.#putLease(this.leases.grant(id, ttl, index));
     const revision = this.store.currentRevision;
     return { ok: true, result: { kind: 'leaseGrant', id, ttl, revision }, events: NO_EVENTS };
+  }
+
+  #checkpointLease({ id, remainingTtl, grantedAt }: Checkpoint): void {
+    const lease = this.leases.get(id);
+    if (lease === undefined || isAnother(lease, grantedAt)) return;
+    this.leases.checkpoint(id, remainingTtl);
+    this.#putLease(lease);
   }
 
   /** Deletes the lease's keys in order, all in one revision. A lease without keys makes no revision. */

@@ -178,7 +178,7 @@ test('a checkpoint is taken back before the lease is renewed', () => {
   world.grant(7n, 3600);
   world.pass(CHECKPOINT_INTERVAL_MS);
   // On its way to the log, and not applied yet.
-  expect(world.lessor.takeCheckpoints(world.now, ALL)).toEqual([{ id: 7n, remainingTtl: 3300 }]);
+  expect(world.lessor.takeCheckpoints(world.now, ALL)).toEqual([{ id: 7n, remainingTtl: 3300, grantedAt: 0 }]);
   expect(world.renew(7n)).toBe('written');
   world.leases.checkpoint(7n, 3300);
   expect(world.renew(7n)).toBe('written');

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Bytes, bytesOf } from '../../src/base/index.ts';
-import { Leases } from '../../src/lease/index.ts';
+import { decodeLeaseCheckpoint, encodeLeaseCheckpoint } from '../../src/codec/index.ts';
+import { CHECKPOINT_INTERVAL_MS, Leases, Lessor } from '../../src/lease/index.ts';
 import {
   type Applied,
   decodeLease,
@@ -112,4 +113,24 @@ test('the revocation of an earlier lease does not affect a later one with the sa
   const stale = machine.apply({ kind: 'leaseRevoke', id: 7n, grantedAt: 11 }, 'member', 14);
   expect(stale).toEqual({ ok: false, error: 'leaseNotFound' });
   expect(machine.apply({ kind: 'leaseRevoke', id: 7n, grantedAt: 13 }, 'member', 15).ok).toBe(true);
+});
+
+// A lease from etcd's snapshot was granted at 0.
+test.each([11, 0])('the checkpoint of a lease granted at %i does not affect a later one with the same id', (index) => {
+  const { leases, machine } = setUp();
+  machine.apply({ kind: 'leaseGrant', id: 7n, ttl: 310 }, 'member', index);
+  const lessor = new Lessor(leases, 0, 0);
+  lessor.granted(7n, 0);
+  for (let now = 0; now < CHECKPOINT_INTERVAL_MS; now += 500) lessor.untilDueMs(now);
+  const checkpoints = lessor.takeCheckpoints(CHECKPOINT_INTERVAL_MS, 1);
+  const logged = decodeLeaseCheckpoint(encodeLeaseCheckpoint({ kind: 'leaseCheckpoint', checkpoints }));
+  machine.apply(logged, 'member', 12);
+  expect(leases.get(7n)?.remainingTtl).toBe(10);
+  machine.apply({ kind: 'leaseRevoke', id: 7n }, 'member', 13);
+  machine.apply({ kind: 'leaseGrant', id: 7n, ttl: 3600 }, 'member', 14);
+  machine.apply(logged, 'member', 15);
+  expect(leases.get(7n)?.remainingTtl).toBe(0);
+  // An entry of an older build names no grant.
+  machine.apply({ kind: 'leaseCheckpoint', checkpoints: [{ id: 7n, remainingTtl: 3300 }] }, 'member', 16);
+  expect(leases.get(7n)?.remainingTtl).toBe(3300);
 });
