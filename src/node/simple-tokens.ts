@@ -17,15 +17,19 @@ export const TOKENS_MAX = 100_000;
 /** How often tokens that were idle for too long are looked for. */
 const SWEEP_MS = 1000;
 
+/** A token moves to the end at most this often. Deleting and adding one key again and again is slow in a large Map. */
+const MOVE_MS = 1000;
+
 interface Known {
   readonly user: string;
   expiresMs: number;
+  movedMs: number;
 }
 
 export class SimpleTokens {
   readonly #clock: Clock;
   readonly #ttlMs: number;
-  /** Ordered by last use: Maps keep the order of insertion. */
+  /** Ordered by last use, to within MOVE_MS: Maps keep the order of insertion. */
   readonly #tokens = new Map<string, Known>();
   #sweep: Timer | undefined;
 
@@ -43,7 +47,8 @@ export class SimpleTokens {
       const [idle] = this.#tokens.keys();
       if (idle !== undefined) this.#tokens.delete(idle);
     }
-    this.#tokens.set(token, { user, expiresMs: this.#clock.now() + this.#ttlMs });
+    const now = this.#clock.now();
+    this.#tokens.set(token, { user, expiresMs: now + this.#ttlMs, movedMs: now });
     this.#armSweep();
   }
 
@@ -52,10 +57,13 @@ export class SimpleTokens {
     const known = this.#tokens.get(token);
     if (known === undefined) return undefined;
     const now = this.#clock.now();
-    this.#tokens.delete(token);
     if (known.expiresMs <= now) return undefined;
     known.expiresMs = now + this.#ttlMs;
-    this.#tokens.set(token, known);
+    if (now - known.movedMs >= MOVE_MS) {
+      known.movedMs = now;
+      this.#tokens.delete(token);
+      this.#tokens.set(token, known);
+    }
     return known.user;
   }
 

@@ -22,6 +22,8 @@ export const RELIED_MS = 30_000;
 
 /** How many callers are remembered. Beyond that, the one that has not asked for the longest time is forgotten. */
 export const CALLERS_MAX = 10_000;
+/** A caller moves to the end at most this often. Deleting and adding one key again and again is slow in a large Map. */
+const MOVE_MS = 1000;
 /** How many answers are remembered for one caller. */
 const RANGES_MAX = 1000;
 /** How many of a key's parts, up to a '/', are asked about. */
@@ -43,6 +45,8 @@ export interface RightsOptions {
 /** The permissions of one caller, who is known by a token. */
 export class CallerRights {
   readonly metadata: CallMetadata;
+  /** When it was last moved to the end of the callers. */
+  movedMs = 0;
   readonly #rights: Rights;
   /** A cache: any answer may leave it. */
   #known: Known[] = [];
@@ -139,7 +143,7 @@ export class CallerRights {
 
 export class Rights {
   readonly #options: RightsOptions;
-  /** All callers by token, sorted by their last request. */
+  /** All callers by token, sorted by their last request to within MOVE_MS. */
   readonly #callers = new Map<string, CallerRights>();
   readonly #nobody: CallMetadata;
   /** Whether auth is on at the upstream; undefined until it is known. */
@@ -174,8 +178,11 @@ export class Rights {
   /** Returns the caller with this token; '' stands for callers without one. */
   caller(token: string, metadata: CallMetadata): CallerRights {
     const known = this.#callers.get(token);
+    const { now } = this;
+    if (known !== undefined && now - known.movedMs < MOVE_MS) return known;
     const caller = known ?? new CallerRights(this, token === '' ? this.#nobody : metadata);
     if (known === undefined && this.#callers.size >= CALLERS_MAX) this.#forgetOne();
+    caller.movedMs = now;
     this.#callers.delete(token);
     this.#callers.set(token, caller);
     return caller;

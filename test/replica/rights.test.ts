@@ -220,3 +220,16 @@ test.each(['here', 'upstream'])('both sides of a split stream are released when 
   await world.alice.renew();
   expect([world.alice.isHeld, cancelled.mock.calls.length]).toEqual([false, 1]);
 });
+
+test('a busy caller is moved once a second, and outlasts idle ones', () => {
+  const { rights, clock, alice } = new World();
+  for (let i = 1; i < CALLERS_MAX; i++) rights.caller(`${i}`, ALICE);
+  clock.advance(1000);
+  const deleted = vi.spyOn(Map.prototype, 'delete');
+  for (let i = 0; i < 100; i++) rights.caller('alice', ALICE);
+  const moves = deleted.mock.calls.length;
+  deleted.mockRestore();
+  expect(moves).toBe(1);
+  rights.caller('new', ALICE);
+  expect(rights.caller('alice', ALICE)).toBe(alice);
+});
