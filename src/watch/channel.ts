@@ -3,7 +3,8 @@
  *
  * A full channel refuses responses with events, and their watcher becomes a victim. Bookmarks and cancellations are
  * always taken, in their place in the order. There is at most one of each for a watcher, so they are bounded, too. They
- * are never lost and never overtake an event.
+ * are never lost and never overtake an event. They wait in a queue of their own (notices.ts), and `place` gives the
+ * order between the two queues.
  *
  * A watcher that is to be told exactly what the last response tells joins that response. So a put that a hundred
  * watchers of a stream hear of takes the room of one response.
@@ -17,6 +18,7 @@ import {
   GATHERED_EVENTS_MAX,
   RESPONSE_WATCHERS_MAX,
 } from './limits.ts';
+import { Notices } from './notices.ts';
 import type { SharedEvent } from './shared-event.ts';
 import type { QueuedResponse, WatchResponse } from './watch-response.ts';
 import type { Watcher } from './watcher.ts';
@@ -28,13 +30,15 @@ export class Channel {
   // A linked list, because most channels are empty and there may be a million.
   #first: QueuedResponse | undefined = undefined;
   #last: QueuedResponse | undefined = undefined;
-  #length = 0;
+  /** Created on demand. */
+  #notices: Notices | undefined = undefined;
+  #place = 0;
   #responses = 0;
   #bytes = 0;
 
   /** How many responses of any kind wait. */
   get length(): number {
-    return this.#length;
+    return this.#responses + (this.#notices?.size ?? 0);
   }
 
   /** How many responses with events wait, and their bytes. */
@@ -60,11 +64,19 @@ export class Channel {
 
   /** Adds a response at the end. A response with events may be added only if `accepts` says so. */
   push(response: QueuedResponse): void {
+    response.place = this.#place;
+    if (response.kind === 'events') {
+      this.#append(response);
+      return;
+    }
+    this.#place++;
+    (this.#notices ??= new Notices()).push(response);
+  }
+
+  #append(response: QueuedResponse): void {
     if (this.#last === undefined) this.#first = response;
     else this.#last.next = response;
     this.#last = response;
-    this.#length++;
-    if (response.kind !== 'events') return;
     this.#responses++;
     this.#bytes += response.bytes;
   }
@@ -76,6 +88,7 @@ export class Channel {
   join(watcher: Watcher, events: readonly SharedEvent[], revision: number): boolean {
     const last = this.#last;
     if (last === undefined || last.events !== events || last.revision !== revision) return false;
+    if (last.place !== this.#place) return false;
     const [first] = last.watchers;
     if (first === undefined || !first.isLike(watcher) || last.watchers.length === RESPONSE_WATCHERS_MAX) return false;
     last.watchers.push(watcher);
@@ -88,12 +101,19 @@ export class Channel {
    */
   take(gathering: Gathering): WatchResponse | undefined {
     const first = this.#first;
+    const notice = this.#notices?.first;
+    if (notice !== undefined && (first === undefined || notice.place < first.place)) {
+      this.#notices?.shift();
+      if (this.#notices?.size === 0) this.#notices = undefined;
+      return notice;
+    }
     if (first === undefined) return undefined;
     let last = first;
     let count = 1;
     let events = first.events.length;
     let { bytes } = first;
     for (let { next } = first; next !== undefined; next = next.next) {
+      if (notice !== undefined && notice.place < next.place) break;
       events += next.events.length;
       bytes += next.bytes;
       if (events > GATHERED_EVENTS_MAX || bytes > GATHERED_BYTES_MAX || !isToldTheSame(first, next)) break;
@@ -112,14 +132,13 @@ export class Channel {
     if (this.#first === undefined) this.#last = undefined;
     // A taken response must not keep its successors in memory.
     response.next = undefined;
-    this.#length--;
-    if (response.kind !== 'events') return;
     this.#responses--;
     this.#bytes -= response.bytes;
   }
 
   /** Removes a watcher from all responses that wait. Returns how many events it will not be told of. */
   drop(watcher: Watcher): number {
+    this.#notices?.drop(watcher);
     let events = 0;
     this.#keep((response) => {
       const { watchers } = response;
@@ -134,11 +153,12 @@ export class Channel {
 
   /** Removes the bookmark of the whole stream. */
   dropBookmark(): void {
-    this.#keep(({ watchers }) => watchers.length > 0);
+    this.#notices?.dropForAll();
   }
 
   /** Removes everything. Returns how many events are dropped, counted for each watcher. */
   clear(): number {
+    this.#notices = undefined;
     let events = 0;
     this.#keep((response) => {
       events += response.events.length * response.watchers.length;
@@ -161,20 +181,18 @@ export class Channel {
     let response = this.#first;
     this.#first = undefined;
     this.#last = undefined;
-    this.#length = 0;
     this.#responses = 0;
     this.#bytes = 0;
     while (response !== undefined) {
       const { next } = response;
       response.next = undefined;
-      if (isKept(response)) this.push(response);
+      if (isKept(response)) this.#append(response);
       response = next;
     }
   }
 }
 
 function isToldTheSame(one: QueuedResponse, next: QueuedResponse): boolean {
-  if (one.kind !== 'events' || next.kind !== 'events') return false;
   if (one.watchers.length !== next.watchers.length) return false;
   for (let i = 0; i < one.watchers.length; i++) if (one.watchers[i] !== next.watchers[i]) return false;
   return true;

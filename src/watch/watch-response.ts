@@ -37,6 +37,8 @@ export function watchIdOf(watcher: Watcher | undefined): number {
 /** While a response waits, watchers may join and leave it. */
 export interface QueuedResponse extends WatchResponse {
   readonly watchers: Watcher[];
-  /** The next response in the queue. */
+  /** How many responses without events its channel had been given before it. Set by the channel. */
+  place: number;
+  /** The next response in its queue. */
   next: QueuedResponse | undefined;
 }

@@ -199,7 +199,16 @@ export class WatchStream implements WatcherStream {
         this.#refusedBytes = bytes;
         return false;
       }
-      this.#push({ kind: 'events', watchers: [watcher], events, revision, compactRevision: 0, bytes, next: undefined });
+      this.#push({
+        kind: 'events',
+        watchers: [watcher],
+        events,
+        revision,
+        compactRevision: 0,
+        bytes,
+        place: 0,
+        next: undefined,
+      });
     }
     this.#watchable.queued(events.length);
     return true;
@@ -278,5 +287,5 @@ function wordOf(
   revision: number,
   compactRevision: number,
 ): QueuedResponse {
-  return { kind, watchers, events: NO_EVENTS, revision, compactRevision, bytes: 0, next: undefined };
+  return { kind, watchers, events: NO_EVENTS, revision, compactRevision, bytes: 0, place: 0, next: undefined };
 }

@@ -13,6 +13,9 @@ const INTERVAL_MS_MIN = 100;
 
 const JITTER = 0.1;
 
+/** Watchers that are visited before others get their turn. */
+const VISITED_PER_TURN_MAX = 1000;
+
 export class ProgressTicker {
   readonly #clock: Clock;
   readonly #intervalMs: number;
@@ -56,10 +59,22 @@ export class ProgressTicker {
     this.#timer = undefined;
     const watchers = this.#quiet;
     if (watchers === undefined || watchers.size === 0) return;
-    this.#timer = this.#clock.after(this.#intervalMs, () => this.#tick());
-    for (const [watchId, quiet] of watchers) {
+    this.#visit(watchers, watchers.entries());
+  }
+
+  #visit(watchers: Map<number, boolean>, left: Iterator<[number, boolean]>): void {
+    for (let count = 0; count < VISITED_PER_TURN_MAX; count++) {
+      const next = left.next();
+      if (next.done === true) {
+        this.#timer = this.#clock.after(this.#intervalMs, () => this.#tick());
+        return;
+      }
+      const [watchId, quiet] = next.value;
       if (quiet) this.#due(watchId);
-      watchers.set(watchId, true);
+      else watchers.set(watchId, true);
+      // An error in `due` stops the ticker.
+      if (this.#quiet !== watchers) return;
     }
+    this.#timer = this.#clock.after(0, () => this.#visit(watchers, left));
   }
 }
