@@ -42,13 +42,18 @@ export class AutoCompaction {
   }
 
   start(): void {
+    this.#notes = [this.#options.currentRevision()];
+    this.#lookLater();
+  }
+
+  #lookLater(): void {
     const { mode } = this.#options;
     const every =
       mode.mode === 'revision' ? REVISION_INTERVAL_MS : this.#intervalMs(mode.retentionMs) / NOTES_PER_INTERVAL;
     this.#timer = this.#options.clock.after(every, () => {
       if (mode.mode === 'revision') this.#compact(this.#options.currentRevision() - mode.keepRevisions);
       else this.#note(mode.retentionMs);
-      this.start();
+      this.#lookLater();
     });
   }
 
@@ -61,7 +66,8 @@ export class AutoCompaction {
   }
 
   #note(retentionMs: number): void {
-    const notesMax = Math.ceil((retentionMs / this.#intervalMs(retentionMs)) * NOTES_PER_INTERVAL);
+    // A note at each end of the retention.
+    const notesMax = 1 + Math.ceil((retentionMs / this.#intervalMs(retentionMs)) * NOTES_PER_INTERVAL);
     this.#notes.push(this.#options.currentRevision());
     if (this.#notes.length > notesMax) this.#notes.shift();
     this.#sinceCompaction++;

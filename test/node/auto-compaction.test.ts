@@ -38,18 +38,18 @@ test('by revision: every five minutes, keeping the last N', () => {
 test('periodic, ten hours: the first after ten hours, then hourly, each to the revision of ten hours before', () => {
   const seen = compactions({ mode: 'periodic', retentionMs: 10 * HOUR }, 12 * 60);
   expect(seen).toEqual([
-    [600, 61],
-    [660, 661],
-    [720, 1261],
+    [600, 1],
+    [660, 601],
+    [720, 1201],
   ]);
 });
 
 test('periodic, ten minutes: the first after ten minutes, then every ten', () => {
   const seen = compactions({ mode: 'periodic', retentionMs: 10 * MINUTE }, 30);
   expect(seen).toEqual([
-    [10, 11],
-    [20, 111],
-    [30, 211],
+    [10, 1],
+    [20, 101],
+    [30, 201],
   ]);
 });
 
