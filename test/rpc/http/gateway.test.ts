@@ -181,3 +181,9 @@ test('texts are found across pieces', () => {
     }),
   );
 });
+
+test('the text "0" is not left out like the number', () => {
+  const { response } = shapes.method('/etcdserverpb.Cluster/MemberList');
+  const answer = pb.MemberListResponse.encode({ members: [{ ID: 0, name: '0' }] }).finish();
+  expect(jsonOf(response, answer)).toBe('{"members":[{"name":"0"}]}');
+});

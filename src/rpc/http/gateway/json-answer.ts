@@ -27,7 +27,7 @@ function answerOf(shape: Shape, fields: Readonly<Record<string, unknown>>): Reco
     if (value === undefined || value === null) continue;
     if (Array.isArray(value)) {
       if (value.length > 0) answer[field.name] = value.map((one: unknown) => valueOf(field, one));
-    } else if (!isDefault(value)) answer[field.name] = valueOf(field, value);
+    } else if (!isDefault(field, value)) answer[field.name] = valueOf(field, value);
   }
   return answer;
 }
@@ -38,7 +38,7 @@ function valueOf({ type }: Field, value: unknown): unknown {
   return answerOf(type, value as Readonly<Record<string, unknown>>);
 }
 
-/** 64-bit integers are strings here. No string field of the API has the value '0'. */
-function isDefault(value: unknown): boolean {
-  return value === '' || value === '0' || value === 0 || value === false;
+/** 64-bit integers are strings here. */
+function isDefault({ type }: Field, value: unknown): boolean {
+  return value === '' || (value === '0' && type !== 'string') || value === 0 || value === false;
 }
