@@ -23,7 +23,10 @@ import { ClientError } from './error.ts';
 import { bigintOf, numberOf } from './integer.ts';
 import { LeaseLostError, leaseField } from './lease.ts';
 import { retryWaitMs } from './retry.ts';
+import { isStaleToken } from './sign-in.ts';
 import type { Transport } from './transport.ts';
+
+export type KeepAliveTransport = Pick<Transport, 'duplex' | 'failed' | 'signsIn' | 'renewToken'>;
 
 /** A lease that is kept alive, until `stop` or until it is lost. Made by `client.keepAlive(id)`. */
 export interface KeepAlive {
@@ -120,7 +123,7 @@ class Kept implements KeepAlive {
 }
 
 export class KeepAliveStream {
-  readonly #transport: Pick<Transport, 'duplex' | 'failed'>;
+  readonly #transport: KeepAliveTransport;
   readonly #clock: Pick<Clock, 'now' | 'after'>;
   readonly #kept = new Map<bigint, Set<Kept>>();
   #raw: RawStream | undefined;
@@ -135,7 +138,7 @@ export class KeepAliveStream {
   readonly #silences = new Map<string, number>();
   #timer: Timer | undefined;
 
-  constructor(transport: Pick<Transport, 'duplex' | 'failed'>, clock: Pick<Clock, 'now' | 'after'>) {
+  constructor(transport: KeepAliveTransport, clock: Pick<Clock, 'now' | 'after'>) {
     this.#transport = transport;
     this.#clock = clock;
   }
@@ -266,8 +269,12 @@ export class KeepAliveStream {
   }
 
   #ended(raw: RawStream, { code, message }: StreamStatus): void {
-    for (const kept of this.#all()) {
-      if (FATAL.has(code)) this.#lose(kept, new ClientError(code, message));
+    const error = new ClientError(code, message);
+    if (this.#transport.signsIn && isStaleToken(error)) {
+      // If there is no other token, the next stream ends with the reason.
+      this.#transport.renewToken().catch(() => undefined);
+    } else if (FATAL.has(code)) {
+      for (const kept of this.#all()) this.#lose(kept, error);
     }
     this.#giveUp(raw);
   }

@@ -8,19 +8,18 @@
  */
 
 import type { Clock } from '../base/index.ts';
-import { type KeepAlive, KeepAliveStream } from './keep-alive.ts';
+import { type KeepAlive, KeepAliveStream, type KeepAliveTransport } from './keep-alive.ts';
 import { REAL_CLOCK } from './real-clock.ts';
-import type { Transport } from './transport.ts';
 
 const LEASES_A_STREAM = 32;
 const STREAMS_MAX = 32;
 
 export class KeepAlives {
-  readonly #transport: Pick<Transport, 'duplex' | 'failed'>;
+  readonly #transport: KeepAliveTransport;
   readonly #clock: Pick<Clock, 'now' | 'after'>;
   readonly #streams: KeepAliveStream[] = [];
 
-  constructor(transport: Pick<Transport, 'duplex' | 'failed'>, clock: Pick<Clock, 'now' | 'after'> = REAL_CLOCK) {
+  constructor(transport: KeepAliveTransport, clock: Pick<Clock, 'now' | 'after'> = REAL_CLOCK) {
     this.#transport = transport;
     this.#clock = clock;
   }
