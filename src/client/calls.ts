@@ -5,7 +5,7 @@ import { etcdserverpb } from '../gen/etcd.js';
 import { Auth } from './auth.ts';
 import type { RawStream, StreamListeners } from './connection.ts';
 import type { Core } from './core.ts';
-import { type Fence, FencedError } from './fence.ts';
+import { type Fence, FencedError, fenceOf } from './fence.ts';
 import { bigintOf } from './integer.ts';
 import type { KeepAlive } from './keep-alive.ts';
 import { type BytesInput, bytesOfInput, idOfInput, integerOfInput, secondsOfInput } from './key-input.ts';
@@ -126,9 +126,11 @@ export class ClientCalls {
   /** Compares, then carries out one of two lists of operations, at one revision. */
   async txn(txn: Txn, options: WriteOptions = {}): Promise<TxnResult> {
     checkNames('txn', options, WRITE);
-    const { fence } = options;
+    // Checks the transaction's form, which fenceOf relies on.
+    const unfenced = txnRequest(this.#space, txn);
+    const fence = fenceOf(txn, options.fence);
     if (fence !== undefined) return await this.#fenced({ kind: 'txn', txn }, fence, options);
-    const request = etcdserverpb.TxnRequest.encode(txnRequest(this.#space, txn)).finish();
+    const request = etcdserverpb.TxnRequest.encode(unfenced).finish();
     const response = await this.#transport.unary(`${KV}/Txn`, request, isReading(txn) ? 'safe' : 'unsent', options);
     return txnResult(this.#space, etcdserverpb.TxnResponse.decode(response));
   }

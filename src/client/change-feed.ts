@@ -30,14 +30,15 @@ export class ChangeFeed<T> implements AsyncIterableIterator<Change<T>> {
     this.#onEnd = onEnd;
   }
 
-  add(change: Change<T>): void {
+  /** `key` has the key's bytes. As text, different binary keys may look the same. */
+  add(key: string, change: Change<T>): void {
     const reader = this.#readers.shift();
     if (reader !== undefined) {
       reader({ done: false, value: change });
       return;
     }
-    const before = this.#waiting.get(change.key);
-    this.#waiting.set(change.key, before === undefined ? change : { ...change, previous: before.previous });
+    const before = this.#waiting.get(key);
+    this.#waiting.set(key, before === undefined ? change : { ...change, previous: before.previous });
   }
 
   next(): Promise<IteratorResult<Change<T>, undefined>> {

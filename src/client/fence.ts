@@ -7,6 +7,7 @@
 
 import type { Bytes } from '../base/index.ts';
 import { described, textOf } from './key-input.ts';
+import type { Txn } from './kv.ts';
 
 /** A Lock or a Leadership, for the option `fence` of writes. */
 export interface Fence {
@@ -20,6 +21,22 @@ export interface Fence {
 export function checkFence(fence: Fence): void {
   if (typeof fence === 'object' && fence !== null && 'key' in fence && 'revision' in fence) return;
   throw new TypeError(`fence must be a Lock or a Leadership, not ${described(fence)}`);
+}
+
+/**
+ * The fence of a transaction: the given one, or one in the options of an operation, which guards all of them. Throws a
+ * TypeError if there are several.
+ */
+export function fenceOf({ success, failure }: Txn, given: Fence | undefined): Fence | undefined {
+  let fence = given;
+  for (const operation of [...(success ?? []), ...(failure ?? [])]) {
+    const own =
+      operation.kind === 'txn' ? fenceOf(operation.txn, fence) : (operation.options as { fence?: Fence }).fence;
+    if (own === undefined) continue;
+    if (fence !== undefined && own !== fence) throw new TypeError('a transaction takes one fence, not several');
+    fence = own;
+  }
+  return fence;
 }
 
 /** The write had no effect, because the lock or the leadership of its `fence` is gone. */

@@ -65,8 +65,13 @@ export async function update(
   for (let attempt = 1; ; attempt++) {
     const read = await client.get(key, callOptions);
     const [found] = read.kvs;
-    const made = await change(found?.value);
-    const isSame = found === undefined ? made === null : made === found.value;
+    // A copy, because the updater may change the bytes in place.
+    const old = found === undefined ? undefined : Buffer.from(found.value);
+    const made = await change(old);
+    const isSame =
+      found === undefined
+        ? made === null
+        : made === old && old?.equals(found.value) === true && (lease ?? found.lease) === found.lease;
     if (isSame) return { revision: read.revision, value: found?.value };
     const value = made === null ? undefined : bytesOfInput(made, 'the new value');
     // Unless the caller names a lease, the key keeps the one that it has.

@@ -308,7 +308,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     }
     this.#entries.set(key, { name, revision, value: { parsed } });
     this.#invalid.delete(name);
-    this.#tell({ type: 'put', key: name, value: parsed, previous: before?.value?.parsed, revision });
+    this.#tell(key, { type: 'put', key: name, value: parsed, previous: before?.value?.parsed, revision });
   }
 
   #delete(key: Key, revision: number): void {
@@ -317,11 +317,11 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     this.#entries.delete(key);
     this.#invalid.delete(before.name);
     if (before.value === undefined) return;
-    this.#tell({ type: 'delete', key: before.name, value: undefined, previous: before.value.parsed, revision });
+    this.#tell(key, { type: 'delete', key: before.name, value: undefined, previous: before.value.parsed, revision });
   }
 
-  #tell(change: Change<T>): void {
-    for (const feed of this.#feeds) feed.add(change);
+  #tell(key: Key, change: Change<T>): void {
+    for (const feed of this.#feeds) feed.add(key, change);
     for (const listener of this.#listeners.change) callSafely(listener, change);
   }
 

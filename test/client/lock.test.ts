@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { HEALTHY, Link, LinkProxy } from '../../cluster/proxy/index.ts';
-import { type Client, ClientError, connect, FencedError, textOf } from '../../src/client/index.ts';
+import { type Client, ClientError, connect, FencedError, put, textOf, txn } from '../../src/client/index.ts';
 import { takePorts } from '../support/ports.ts';
 import { installed, type Running, running } from '../support/servers.ts';
 
@@ -76,10 +76,14 @@ describe.each(installed())('locks against $name', (target) => {
     });
     // As from a holder who does not know yet that it is lost.
     await client.leaseRevoke(lock.lease);
+    const fenced = { fence: lock, prevKv: true };
+    const other = { fence: { key: lock.key, revision: 1 } };
+    await expect(client.txn({ failure: [put('x', '3', fenced)] }, other)).rejects.toThrow('one fence');
     const writes = [
       () => elsewhere.put('x', '3', { fence: lock }),
       () => elsewhere.del('x', { fence: lock }),
       () => elsewhere.txn({ success: [] }, { fence: lock }),
+      () => elsewhere.txn({ success: [txn({ success: [put('x', '3', fenced)] })] }),
       () => elsewhere.update('x', () => '4', { fence: lock }),
     ];
     for (const write of writes) expect(await failureOf(write())).toBeInstanceOf(FencedError);

@@ -91,6 +91,19 @@ describe.each(installed())('a view of $name', (target) => {
     expect(view.get('slow/a')).toBe(3);
   });
 
+  test('does not join the changes of binary keys that look the same as text', async () => {
+    const view = await client.view('binary/', { parse: Number });
+    const changes = view.changes();
+    for (const byte of [0x80, 0x81]) {
+      const { revision } = await client.put(Buffer.from([...Buffer.from('binary/'), byte]), `${byte}`);
+      await view.reached(revision);
+    }
+    view.close();
+    const values: unknown[] = [];
+    for await (const { value } of changes) values.push(value);
+    expect(values).toEqual([0x80, 0x81]);
+  });
+
   test('has the time since when it is stale, and catches up after a compaction', async () => {
     const link = new Link();
     const address = { host: '127.0.0.1', port: PORT };

@@ -99,6 +99,14 @@ test('an update can delete a key, skips unchanged values, and keeps the lease', 
   await expect(team.update('u', () => undefined as never)).rejects.toThrow('the new value must be text or bytes');
 });
 
+test('an update writes bytes that were changed in place, and a lease for the same value', async () => {
+  await using session = await team.session();
+  await team.put('in-place', Buffer.of(1));
+  await team.update('in-place', (old) => old?.fill(2) ?? null);
+  await team.update('in-place', (old) => old ?? null, { lease: session.lease });
+  expect((await team.get('in-place')).kvs[0]).toMatchObject({ value: Buffer.of(2), lease: session.lease });
+});
+
 test('results print as text and go into JSON', async () => {
   const { revision } = await team.put('p', 'text');
   await team.put('q', Buffer.of(0xff));
