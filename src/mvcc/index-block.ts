@@ -140,6 +140,6 @@ export class BlockReader {
     for (let i = 0; i < length; i++) key.bytes[shared + i] = this.#bytes[this.#at++] as number;
     key.end(shared + length);
     key.tailId = 0;
-    key.tail = key.length === KEY_BYTES_SHORT ? this.text().slice() : EMPTY_BYTES;
+    key.tail = key.length === KEY_BYTES_SHORT ? new Uint8Array(this.text()) : EMPTY_BYTES;
   }
 }

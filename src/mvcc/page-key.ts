@@ -40,7 +40,8 @@ export class PageKey {
     for (let i = 0; i < length; i++) bytes[i] = from[begin + i] as number;
     this.end(length);
     this.tailId = 0;
-    this.tail = end - begin > KEY_BYTES_SHORT ? from.slice(begin + KEY_BYTES_SHORT, end) : EMPTY_BYTES;
+    // The index keeps the tail, so it is copied. A Buffer's slice() would not do that.
+    this.tail = end - begin > length ? new Uint8Array(from.subarray(begin + length, end)) : EMPTY_BYTES;
   }
 
   copy(other: PageKey): void {

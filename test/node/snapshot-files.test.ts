@@ -1,13 +1,20 @@
 /** A snapshot that consists of the store's files brings the saved index with it, and the next start has both. */
 
+import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type Bytes, bytesOf, keyOf, type Logger, SILENT_LOGGER } from '../../src/base/index.ts';
+import { type Bytes, bytesOf, keyOf, type Logger, present, SILENT_LOGGER } from '../../src/base/index.ts';
 import type { AppliedState } from '../../src/node/applied-state.ts';
 import { RealClock } from '../../src/node/real-clock.ts';
 import { SavedIndex } from '../../src/node/saved-index.ts';
 import { takeSnapshot } from '../../src/node/take-snapshot.ts';
-import { type DataDirectory, LevelTables, NodeDisk, SnapshotDamagedError } from '../../src/storage/index.ts';
+import {
+  type DataDirectory,
+  FILES_RECORDS_MIN,
+  LevelTables,
+  NodeDisk,
+  SnapshotDamagedError,
+} from '../../src/storage/index.ts';
 import { chunksOf, given, openSmall } from '../suites/snapshot.suite.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { keysAt } from '../support/restored-state.ts';
@@ -140,4 +147,62 @@ test('files that are no part of a store are refused, and nothing is left', async
   ).rejects.toThrow();
   expect((await readdir(`${root}/receiver/member`)).toSorted()).toEqual(['FORMAT', 'db', 'wal']);
   await receiver.end();
+});
+
+test('long keys are whole in an index that is built from the files', async () => {
+  // They cannot be compressed, so their blocks are read in place.
+  const keys = Array.from({ length: FILES_RECORDS_MIN }, (_, i) =>
+    createHash('shake128', { outputLength: 225 }).update(String(i)).digest('base64'),
+  );
+  const first = await Life.begin('member');
+  const put = { kind: 'put', lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false } as const;
+  for (const key of keys) first.state.store.apply({ ...put, key, value: bytesOf('v') });
+  await first.directory.wal.append(entries(1, 1), hardState(1, 1));
+  first.put(1);
+  await first.end();
+  await first.directory.indexFile.remove();
+
+  const next = await Life.begin('member');
+  next.put(1, ...keys);
+  expect(next.state.store.keys).toBe(keys.length);
+  await next.end();
+});
+
+/** The CRC of the saved index, as earlier builds read it from the note. */
+const earlierCrc = ({ state }: Life): number =>
+  Number.parseInt(keyOf(present(state.backend.getNote('index'), 'the note')), 16);
+
+test('the index of an earlier build is built anew, from a snapshot and at a start', async () => {
+  const earlier = await Life.begin('earlier');
+  await earlier.directory.wal.append(entries(1, 1), hardState(1, 1));
+  earlier.put(1, ...many);
+  (await earlier.saved.pack(earlier.state))?.close();
+  earlier.state.backend.putNote('index', bytesOf(earlierCrc(earlier).toString(16)));
+  const packed = present(await earlier.saved.pack(earlier.state), 'files');
+
+  const receiver = await Life.begin('receiver');
+  const staged = await receiver.directory.stageSnapshot(packed.chunks);
+  packed.close();
+  const loaded = receiver.saved.beside(staged);
+  expect(keysAt((await loaded.load()).store)).toEqual(keysAt(earlier.state.store));
+  expect(loaded.isTaken).toBe(false);
+  await staged.discard();
+  await receiver.end();
+  await earlier.end();
+
+  for (const isTaken of [false, true]) {
+    const next = await Life.begin('earlier');
+    expect([next.saved.isTaken, next.keys()]).toEqual([isTaken, many]);
+    await next.end();
+  }
+});
+
+test('an earlier build can read the index of this one', async () => {
+  const life = await Life.begin('member');
+  life.put(1, ...many);
+  (await life.saved.pack(life.state))?.close();
+  let blocks = 0;
+  for await (const _ of life.directory.indexFile.read(earlierCrc(life))) blocks++;
+  expect(blocks).toBeGreaterThan(0);
+  await life.end();
 });
