@@ -6,7 +6,8 @@
  *     before a snapshot      if the store is sent as files, because the receiver starts with its index
  *     when the member stops
  *
- * A compaction adds the deletes that it removes, because the records no longer show them.
+ * A compaction adds the deletes that it removes, because the records no longer show them. If it cannot, it empties
+ * the store's note of the index in the same batch. Otherwise a start could bring the deleted keys back.
  *
  * A start, or the receiver of a snapshot, reads the saved index and the records that came after it. The result must
  * have the totals that are in every batch of the store. If the index is missing, damaged, or of another store, it is
@@ -14,11 +15,10 @@
  * If one is damaged, the saved index is removed, so that the next start finds the damage, too, and says what to do.
  */
 
-import { type Bytes, bytesOf, type Clock, keyOf, type Logger } from '../base/index.ts';
+import { type Bytes, bytesOf, type Clock, EMPTY_BYTES, keyOf, type Logger } from '../base/index.ts';
 import type { Store } from '../mvcc/index.ts';
 import {
   type DataDirectory,
-  type DurableBackend,
   type IndexFile,
   type PackedState,
   RecordTotals,
@@ -166,7 +166,7 @@ export class SavedIndex {
   compacted({ backend, store }: AppliedState, deletions: Bytes | undefined): void {
     if (deletions === undefined) return;
     if (this.#saving !== undefined) this.#deletions.push(deletions);
-    if (this.#savedOf === store) this.#add(backend, deletions);
+    backend.putNote(NOTE, encodeCrc(this.#add(store, deletions)));
   }
 
   /**
@@ -205,13 +205,13 @@ export class SavedIndex {
     const begun = clock.now();
     const { changes } = backend.totals;
     try {
-      const crc = await this.#indexFile.write(this.#blocks(state));
+      let crc: number | undefined = await this.#indexFile.write(this.#blocks(state));
       // The store may have been replaced meanwhile. The new one does not know of this file.
       if (state.store !== store) return;
-      backend.putNote(NOTE, encodeCrc(crc));
       this.#savedOf = store;
       this.#savedAt = changes;
-      for (const deletions of this.#deletions) this.#add(backend, deletions);
+      for (const deletions of this.#deletions) crc = this.#add(store, deletions);
+      backend.putNote(NOTE, encodeCrc(crc));
       // The earlier index is gone. After a power failure the store must know of this one. A failure shows elsewhere.
       if (!this.#isStopped) await backend.checkpoint().catch(() => undefined);
     } catch (error) {
@@ -222,14 +222,15 @@ export class SavedIndex {
     this.#restsUntil = clock.now() + REST_FACTOR * (clock.now() - begun);
   }
 
-  #add(backend: DurableBackend, deletions: Bytes): void {
+  /** Returns the last CRC of the saved index; undefined if there is none that has all deletes of this store. */
+  #add(store: Store, deletions: Bytes): number | undefined {
+    if (this.#savedOf !== store) return undefined;
     try {
-      const crc = this.#indexFile.add(deletions);
-      if (crc !== undefined) backend.putNote(NOTE, encodeCrc(crc));
+      return this.#indexFile.add(deletions);
     } catch (error) {
-      // Without the note, the next start finds that something is missing.
       this.#savedOf = undefined;
       this.#options.logger.warn('could not add to the saved index of the store', { error });
+      return undefined;
     }
   }
 
@@ -278,8 +279,8 @@ export class SavedIndex {
   }
 }
 
-function encodeCrc(crc: number): Bytes {
-  return bytesOf(crc.toString(16) + NOTE_VERSION);
+function encodeCrc(crc: number | undefined): Bytes {
+  return crc === undefined ? EMPTY_BYTES : bytesOf(crc.toString(16) + NOTE_VERSION);
 }
 
 function decodeCrc(note: Bytes | undefined): number | undefined {

@@ -3,7 +3,7 @@
  * anew.
  */
 
-import { expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { bytesOf, type Prng, SeededPrng, SILENT_LOGGER } from '../../src/base/index.ts';
 import type { AppliedState } from '../../src/node/applied-state.ts';
 import { SavedIndex } from '../../src/node/saved-index.ts';
@@ -16,6 +16,8 @@ import { SimulatedClock } from '../support/simulated-clock.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
 
 const MEMBER = '/data/member';
+
+afterEach(() => void vi.restoreAllMocks());
 
 /** The parts of a member that outlive its process. */
 class Stored {
@@ -155,4 +157,49 @@ test('the index of another store is not used, even if only one key differs', asy
   expect(isTaken).toBe(false);
   expect(keys.map((key) => key[0])).toEqual(['a', 'b']);
   expect(stored.warnings).toEqual(['the saved index cannot be used: building it from the records']);
+});
+
+function failOnce(method: 'add' | 'read'): void {
+  vi.spyOn(IndexFile.prototype, method).mockImplementationOnce(() => {
+    throw new Error('EIO: i/o error');
+  });
+}
+
+/** Amid a compaction, the totals do not show that an index has too many keys. */
+function beginCompaction(stored: Stored, state: AppliedState): void {
+  stored.put(state, 'other');
+  state.store.compact(state.store.currentRevision);
+  stored.put(state, 'other');
+}
+
+test.each(['add', 'read'] as const)('an index that lacks a delete after a failed %s is not used', async (method) => {
+  const stored = await Stored.with('a', 'b');
+  failOnce(method);
+  await stored.life((state, saved) => {
+    stored.remove(state, saved, 'a');
+    beginCompaction(stored, state);
+  }, true);
+  const [isTaken, keys] = await stored.life();
+  expect([isTaken, keys.map((key) => key[0])]).toEqual([false, ['b', 'o']]);
+});
+
+test.each([false, true])('a save is noted only with all deletes since it began (one fails: %s)', async (fails) => {
+  const stored = await Stored.with('a', 'b', 'c');
+  await stored.life(async (state, saved) => {
+    stored.put(state, ...Array.from({ length: 3000 }, () => 'c'));
+    const putNote = vi.spyOn(state.backend, 'putNote');
+    // All blocks are written by then.
+    vi.spyOn(stored.disk, 'syncDirectory').mockImplementationOnce(async () => {
+      stored.remove(state, saved, 'a');
+      stored.remove(state, saved, 'b');
+      beginCompaction(stored, state);
+      putNote.mockClear();
+      if (fails) failOnce('add');
+    });
+    await saved.pack(state);
+    // A crash could come between two notes.
+    expect(putNote).toHaveBeenCalledOnce();
+  }, true);
+  const [isTaken, keys] = await stored.life();
+  expect([isTaken, keys.map((key) => key[0])]).toEqual([!fails, ['c', 'o']]);
 });
