@@ -46,6 +46,8 @@ export class SnapshotInstall {
   #busy = false;
   #isApplying = false;
   #staged: Staged | undefined;
+  /** The snapshot under way has become the store. */
+  #isInstalled = false;
 
   constructor(options: SnapshotInstallOptions) {
     this.#options = options;
@@ -63,6 +65,7 @@ export class SnapshotInstall {
   async receive(message: MessageOf<'installSnapshot'>, chunks: AsyncIterable<Bytes>): Promise<void> {
     if (this.#busy) throw new Error('another snapshot is being received');
     this.#busy = true;
+    this.#isInstalled = false;
     try {
       const { clock, directory, failpoints, saved, savedIndex, step } = this.#options;
       const begun = clock.now();
@@ -80,10 +83,8 @@ export class SnapshotInstall {
         this.#staged = { index, snapshot, state, savedIndex: loaded };
         await step(message);
       } finally {
-        if (this.#staged !== undefined) {
-          this.#staged = undefined;
-          await snapshot.discard();
-        }
+        this.#staged = undefined;
+        if (!this.#isInstalled) await snapshot.discard();
       }
     } finally {
       this.#busy = false;
@@ -106,6 +107,7 @@ export class SnapshotInstall {
     await staged.snapshot.activate();
     await failpoints?.reach('raftAfterSaveSnap');
     this.#staged = undefined;
+    this.#isInstalled = true;
     await failpoints?.reach('raftBeforeApplySnap');
     const old = state.replace(staged.state);
     savedIndex.replaced(staged.savedIndex);

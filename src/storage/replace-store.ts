@@ -40,7 +40,12 @@ export async function replaceStore(
   try {
     const store = await StoreDirectory.besideDamaged({ disk, tables, member: `${path}/member`, backend });
     const staged = await store.stage(fetch(log.metadata));
-    return await install(log, staged, confState);
+    try {
+      return await install(log, staged, confState);
+    } finally {
+      // An activated store is only closed.
+      await staged.discard();
+    }
   } finally {
     await log.wal.close();
   }
@@ -53,13 +58,11 @@ async function install(
 ): Promise<Position> {
   const { index, term } = staged.backend.applied;
   if (index < snapshotMark.index) {
-    await staged.discard();
     throw new Error(`it ends with entry ${index}, but the log here begins after entry ${snapshotMark.index}`);
   }
   // Before the store is replaced: a crash in between leaves the damaged one, and the operation can be repeated.
   const own = entries.find((entry) => entry.index === index);
   if (own?.term === term) await wal.markSnapshot({ index, term, confState: confState(staged.backend) });
   await staged.activate();
-  await staged.backend.close();
   return { index, term };
 }

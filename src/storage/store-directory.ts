@@ -48,7 +48,7 @@ export interface StagedSnapshot {
    * must not be written. If it rejects, it is unknown which store the next start opens, and the member must stop.
    */
   activate(): Promise<void>;
-  /** Closes and removes it. Must not be called after activate(). */
+  /** Closes it. Also removes it, unless activate() was called: then the next start may need it. */
   discard(): Promise<void>;
 }
 
@@ -176,13 +176,23 @@ export class StoreDirectory {
     try {
       await disk.makeDirectory(path);
       const backend = await closedIfBad(await make(path), (table) => this.#opened(table, name));
+      const indexFile = new IndexFile(disk, path);
+      let mayBeInUse = false;
       return {
         backend,
-        indexFile: new IndexFile(disk, path),
-        activate: () => this.#activate(name, backend.applied),
+        indexFile,
+        activate: () => {
+          mayBeInUse = true;
+          return this.#activate(name, backend.applied);
+        },
         discard: async () => {
-          await backend.close();
-          await this.#remove(name);
+          // Nothing was added to the index, so a failure loses nothing.
+          await Promise.allSettled([indexFile.close()]);
+          try {
+            await backend.close();
+          } finally {
+            if (!mayBeInUse) await this.#remove(name);
+          }
         },
       };
     } catch (error) {

@@ -2,12 +2,14 @@
 
 import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type Bytes, bytesOf, keyOf, type Logger, present, SILENT_LOGGER } from '../../src/base/index.ts';
 import type { AppliedState } from '../../src/node/applied-state.ts';
 import { RealClock } from '../../src/node/real-clock.ts';
 import { SavedIndex } from '../../src/node/saved-index.ts';
+import { SnapshotInstall } from '../../src/node/snapshot-install.ts';
 import { takeSnapshot } from '../../src/node/take-snapshot.ts';
+import { configurationOf } from '../../src/raft/index.ts';
 import {
   type DataDirectory,
   FILES_RECORDS_MIN,
@@ -17,6 +19,7 @@ import {
 } from '../../src/storage/index.ts';
 import { chunksOf, given, openSmall } from '../suites/snapshot.suite.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
+import { openFilesIn } from '../support/open-files.ts';
 import { keysAt } from '../support/restored-state.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 import { entries, hardState } from '../support/wal-entry.ts';
@@ -29,7 +32,10 @@ let root: string;
 beforeEach(async () => {
   root = await makeTemporaryDirectory();
 });
-afterEach(() => removeDirectory(root));
+afterEach(async () => {
+  vi.restoreAllMocks();
+  await removeDirectory(root);
+});
 
 /** One life of a member's data. */
 class Life {
@@ -150,7 +156,6 @@ test('files that are no part of a store are refused, and nothing is left', async
 });
 
 test('long keys are whole in an index that is built from the files', async () => {
-  // They cannot be compressed, so their blocks are read in place.
   const keys = Array.from({ length: FILES_RECORDS_MIN }, (_, i) =>
     createHash('shake128', { outputLength: 225 }).update(String(i)).digest('base64'),
   );
@@ -205,4 +210,53 @@ test('an earlier build can read the index of this one', async () => {
   for await (const _ of life.directory.indexFile.read(earlierCrc(life))) blocks++;
   expect(blocks).toBeGreaterThan(0);
   await life.end();
+});
+
+/** Receives the chunks as the snapshot of entry `index`. Raft accepts it if `isNeeded`. */
+function receive({ directory, saved, state }: Life, chunks: Bytes[], index: number, isNeeded = false): Promise<void> {
+  const snapshot = { index, term: 1, configuration: configurationOf(['1', '2']) };
+  const install: SnapshotInstall = new SnapshotInstall({
+    clock,
+    logger: SILENT_LOGGER,
+    directory,
+    state,
+    savedIndex: saved,
+    step: () => (isNeeded ? install.install(snapshot) : Promise.resolve()),
+    replaced: () => undefined,
+    readsEnded: () => Promise.resolve(),
+    saved: () => undefined,
+  });
+  return install.receive({ kind: 'installSnapshot', from: '1', to: '2', term: 1, snapshot }, given(chunks));
+}
+
+test('snapshots that cannot be used are removed, and the next one is received', async () => {
+  const chunks = await snapshotOfMany();
+  const receiver = await Life.begin('receiver');
+  await expect(receive(receiver, chunks, 69)).rejects.toThrow('holds the state after entry 70');
+  vi.spyOn(SavedIndex.prototype, 'load').mockRejectedValueOnce(new Error('EIO'));
+  await expect(receive(receiver, chunks, 70)).rejects.toThrow('EIO');
+  await receive(receiver, chunks, 70);
+  expect((await readdir(`${root}/receiver/member`)).toSorted()).toEqual(['FORMAT', 'db', 'wal']);
+  await receiver.end();
+});
+
+test('a snapshot that is not needed leaves no file open', async () => {
+  const receiver = await Life.begin('receiver');
+  await receive(receiver, await snapshotOfMany(), 70);
+  expect(await openFilesIn(`${root}/receiver/member/db-1`)).toEqual([]);
+  await receiver.end();
+});
+
+test('a snapshot stays if the disk fails after it was named as the store', async () => {
+  const chunks = await snapshotOfMany();
+  const receiver = await Life.begin('receiver');
+  vi.spyOn(NodeDisk.prototype, 'syncDirectory').mockImplementation(async (path) => {
+    if ((await readdir(path)).includes('DB')) throw new Error('EIO');
+  });
+  await expect(receive(receiver, chunks, 70, true)).rejects.toThrow('EIO');
+  vi.restoreAllMocks();
+  await receiver.end();
+  const next = await Life.begin('receiver');
+  expect(next.keys()).toEqual(many);
+  await next.end();
 });
