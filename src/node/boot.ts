@@ -149,7 +149,7 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
   } catch (error) {
     await network?.close();
     // The first error tells more than one of the closing.
-    await Promise.allSettled([wal.close()]);
+    await Promise.allSettled([wal.close(), directory.indexFile.close()]);
     await backend.close();
     throw error;
   }

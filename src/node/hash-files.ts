@@ -28,8 +28,6 @@ export async function hashFiles(
 ): Promise<number> {
   const hash = new RecordsHash(revision, compactRevision);
   for (const places of kept) hash.keep(places);
-  const snapshot = openStateFiles(place);
-  if (snapshot.mark.currentRevision < revision) throw new Error(`the files have nothing of revision ${revision}`);
   const add: TakeRecord = (main, sub, tombstone, bytes, from, to) => hash.add(main, sub, tombstone, bytes, from, to);
   const addRows: TakeEtcdRows = (rows, lengths) => {
     if (lengths.length === 0) return;
@@ -37,6 +35,12 @@ export async function hashFiles(
     const crcAfter = (before: number): number => crcOfRows(rows, before);
     if (!hash.addAll(mainOfRow(rows, 0), mainOfRow(rows, lastAt), crcAfter)) takeEachRow({ rows, lengths }, add);
   };
-  for await (const _ of snapshot.eachRecord(add, addRows)) await pause();
+  const snapshot = openStateFiles(place);
+  try {
+    if (snapshot.mark.currentRevision < revision) throw new Error(`the files have nothing of revision ${revision}`);
+    for await (const _ of snapshot.eachRecord(add, addRows)) await pause();
+  } finally {
+    snapshot.close();
+  }
   return hash.result();
 }

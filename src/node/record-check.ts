@@ -4,7 +4,13 @@
  */
 
 import type { Clock, Logger, Timer } from '../base/index.ts';
-import { BackendDamagedError, type DurableBackend, FILES_RECORDS_MIN, openStateFiles } from '../storage/index.ts';
+import {
+  BackendDamagedError,
+  type DurableBackend,
+  FILES_RECORDS_MIN,
+  openStateFiles,
+  type StateSnapshot,
+} from '../storage/index.ts';
 import { Slices } from './turn.ts';
 
 /** A start needs the processor itself for this long. */
@@ -82,8 +88,10 @@ export class RecordCheck {
     if (backend.totals.count < FILES_RECORDS_MIN) return false;
     const files = await backend.files(true).catch(() => undefined);
     if (files === undefined) return false;
+    let snapshot: StateSnapshot | undefined;
     try {
-      for await (const _ of openStateFiles(files.place).eachRecord(() => undefined)) {
+      snapshot = openStateFiles(files.place);
+      for await (const _ of snapshot.eachRecord(() => undefined)) {
         await slices.next();
         if (this.#backend !== backend) return true;
       }
@@ -91,6 +99,7 @@ export class RecordCheck {
     } catch {
       return false;
     } finally {
+      snapshot?.close();
       await files.close();
     }
   }

@@ -43,7 +43,7 @@ import {
 import { recordHash } from './record-hash.ts';
 import { RECORD_KEYS_FROM, RECORD_KEYS_TO, recordKey } from './record-key.ts';
 import { RecordTotals } from './record-totals.ts';
-import { FILES_RECORDS_MIN, openStateFiles } from './state-files.ts';
+import { FILES_RECORDS_MIN, type FilesSnapshot, openStateFiles } from './state-files.ts';
 import { SNAPSHOTS_OPEN_MAX, TableSnapshot } from './table-snapshot.ts';
 import { EMPTY_SUMMARY, readSummary } from './table-summary.ts';
 
@@ -260,14 +260,16 @@ export class RecordBackend implements DurableBackend {
       }
       return;
     }
+    let snapshot: FilesSnapshot | undefined;
     try {
-      const snapshot = openStateFiles(files.place);
+      snapshot = openStateFiles(files.place);
       yield* from === 0 ? snapshot.eachRecord(take) : snapshot.eachRecordFrom(from, take);
     } catch (error) {
       if (!(error instanceof BackendDamagedError)) throw error;
       // It names the copy.
       throw this.#writer.fail(new BackendDamagedError(this.#table.path, error.reason, { cause: error }));
     } finally {
+      snapshot?.close();
       await files.close();
     }
   }

@@ -22,17 +22,23 @@ import { EMPTY_SUMMARY } from './table-summary.ts';
 /** A store with fewer records is read sooner through LevelDB. To copy its files takes as long as 5,000 records. */
 export const FILES_RECORDS_MIN = 10_000;
 
-/** Throws BackendDamagedError, or an error if the files do not have everything. */
+/** Throws BackendDamagedError, or an error if the files do not have everything. To be closed. */
 export function openStateFiles({ path, appliedIndex }: StatePlace): FilesSnapshot {
   const files = new LevelFiles(path);
-  const value = files.get(SUMMARY_KEY);
-  const summary = value === undefined ? EMPTY_SUMMARY : decodeSummary(value);
-  if (summary === undefined || 'otherFormat' in summary) {
-    throw new BackendDamagedError(path, 'the summary is not as it was written');
+  try {
+    const value = files.get(SUMMARY_KEY);
+    const summary = value === undefined ? EMPTY_SUMMARY : decodeSummary(value);
+    if (summary === undefined || 'otherFormat' in summary) {
+      throw new BackendDamagedError(path, 'the summary is not as it was written');
+    }
+    const { index } = summary.applied;
+    if (index < appliedIndex) throw new Error(`the files in ${path} go up to entry ${index}, not ${appliedIndex}`);
+    return new FilesSnapshot(path, files, summary);
+  } catch (error) {
+    // The first error tells more than one of the closing.
+    void Promise.allSettled([files.close()]);
+    throw error;
   }
-  const { index } = summary.applied;
-  if (index < appliedIndex) throw new Error(`the files in ${path} go up to entry ${index}, not ${appliedIndex}`);
-  return new FilesSnapshot(path, files, summary);
 }
 
 /** A row in a block has three lengths, the trailer of its key and the head of its record besides the KeyValue. */

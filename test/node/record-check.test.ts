@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { present, SILENT_LOGGER } from '../../src/base/index.ts';
 import { type CheckedBackend, RecordCheck } from '../../src/node/record-check.ts';
 import { LevelTable, RecordBackend } from '../../src/storage/index.ts';
+import { openFilesIn } from '../support/open-files.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
@@ -39,6 +40,7 @@ async function checked(path: string, ways: string[]): Promise<unknown> {
     clock.advance(2000);
   });
   await backend.close();
+  expect(await openFilesIn(path)).toEqual([]);
   return found;
 }
 

@@ -4,16 +4,20 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Bytes, below, crc32c, present, SeededPrng } from '../../src/base/index.ts';
 import { decodeRevisionKey } from '../../src/codec/index.ts';
+import { hashFiles } from '../../src/node/hash-files.ts';
 import {
   BackendDamagedError,
+  FILES_RECORDS_MIN,
   LevelTable,
   openStateFiles,
   RecordBackend,
+  type StatePlace,
   type StateSnapshot,
   type TakeRecord,
 } from '../../src/storage/index.ts';
 import { linkTables } from '../../src/storage/level-copy.ts';
 import type { FilesSnapshot } from '../../src/storage/state-files.ts';
+import { openFilesIn } from '../support/open-files.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
 
@@ -175,4 +179,27 @@ test('a table file that is missing is damage, and is not waited for', async () =
   const [table = ''] = (await readdir(path)).filter((name) => name.endsWith('.ldb'));
   await rm(`${path}/${table}`);
   await expect(linkTables(path, `${directory}/copy`)).rejects.toThrow(BackendDamagedError);
+});
+
+const hashAt = (place: StatePlace, revision: number): Promise<number> =>
+  hashFiles({ place, revision, compactRevision: -1 }, [], () => undefined);
+
+test.each<[string, (place: StatePlace, backend: RecordBackend) => unknown]>([
+  ['a hash', (place) => hashAt(place, 50)],
+  ['a refused hash', (place) => expect(hashAt(place, 500)).rejects.toThrow('nothing of revision')],
+  ['a refused opening', (place) => expect(() => openStateFiles({ ...place, appliedIndex: 9 })).toThrow('go up to')],
+  [
+    'reading all records',
+    async (_place, backend) => {
+      for await (const _ of backend.eachRecord(() => undefined, 0, FILES_RECORDS_MIN));
+    },
+  ],
+])('%s leaves no file open', async (_, read) => {
+  const backend = await opened();
+  change(backend, new SeededPrng(SEED), [], 2, 100);
+  const files = present(await backend.files(), 'files');
+  await read(files.place, backend);
+  await files.close();
+  await backend.close();
+  expect(await openFilesIn(directory)).toEqual([]);
 });
