@@ -14,7 +14,7 @@ import { filesInManifest, type LevelFile, levelFilePath } from './level-manifest
 import { type Blocks, LevelTableFile } from './level-table-file.ts';
 import type { Row, TableView } from './ordered-table.ts';
 
-/** Rows and bytes returned in one step of a scan. */
+/** Rows and bytes passed in one step of a scan. Deleted and replaced rows count, too. */
 const SCAN_ROWS = 1000;
 const SCAN_BYTES = 1024 * 1024;
 
@@ -162,16 +162,20 @@ function* merged(
     const run = smallest(runs);
     if (!run?.isBefore(to)) break;
     const others = runs.filter((other) => other !== run);
-    for (const other of others) while (!other.isAtEnd && !run.isBefore(other.key, other.keyBytes)) other.advance();
+    for (const other of others) {
+      while (!other.isAtEnd && !run.isBefore(other.key, other.keyBytes)) {
+        rows++;
+        bytes += other.valueEnd - other.valueAt;
+        other.advance();
+      }
+    }
     // Up to there no other run has a key.
     const next = smallest(others);
     const [until, untilBytes] = next?.isBefore(to) ? [next.key, next.keyBytes] : [to, to.length];
     do {
-      if (run.isPut && !run.isRepeated) {
-        take(run);
-        rows++;
-        bytes += run.valueEnd - run.valueAt;
-      }
+      if (run.isPut && !run.isRepeated) take(run);
+      rows++;
+      bytes += run.valueEnd - run.valueAt;
       if (!run.hasNext && blockTaker !== undefined) while (run.giveBlocks(until, untilBytes, blockTaker)) yield;
       run.advance();
       if (rows < SCAN_ROWS && bytes < SCAN_BYTES) continue;

@@ -203,3 +203,25 @@ test.each<[string, (place: StatePlace, backend: RecordBackend) => unknown]>([
   await backend.close();
   expect(await openFilesIn(directory)).toEqual([]);
 });
+
+test.each([
+  ['many', 20_000, 20],
+  ['large', 20, 1_100_000],
+])('reading pauses while it passes %s deleted records', async (_name, count, bytes) => {
+  const backend = await opened();
+  for (let main = 2; main < 2 + count; main++) backend.putRecord(main, 0, false, new Uint8Array(bytes));
+  backend.commit({ index: 1, term: 1 });
+  await backend.files().then((files) => files?.close());
+  // It keeps LevelDB from dropping the rows.
+  const held = await backend.snapshot();
+  for (let main = 2; main < 2 + count; main++) backend.deleteRecord(main, 0);
+  backend.commit({ index: 2, term: 1 });
+  const files = present(await backend.files(), 'files');
+  const state = openStateFiles(files.place);
+  const pauses = [...state.eachRecordFrom(2, () => expect.unreachable())].length;
+  state.close();
+  held.close();
+  await files.close();
+  await backend.close();
+  expect(pauses).toBeGreaterThanOrEqual(20);
+});
