@@ -61,7 +61,9 @@ export async function importRows(state: ImportedState, table: TableLoader): Prom
   let last: RecordPlace = { main: 1, sub: 0 };
   const leases = new Set<bigint>();
   for (const part of await table.records(state)) {
-    if (part.first !== undefined) checkNext(last, part.first, state.compacted);
+    // A store that never had a key has one empty leaf.
+    if (part.first === undefined) continue;
+    checkNext(last, part.first, state.compacted);
     last = part.last;
     totals.addAll(part.count, part.hashSum);
     bytes += part.bytes;

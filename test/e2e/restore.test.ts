@@ -184,3 +184,21 @@ test('with --force-new-cluster a surviving member continues alone, and others ca
   expect((await alone.get('after')).count).toBe(1);
   await again.kill('SIGKILL');
 });
+
+test.skipIf(!hasEtcd())('a store that never had a key is restored at revision 1, with its leases', async () => {
+  await using source = await running(watchraft, SOURCE_PORT);
+  const { endpoint } = source.server;
+  await using before = connect({ endpoints: [endpoint] });
+  const lease = await before.leaseGrant(600);
+  const [empty, dataDir] = [join(directory, 'empty.db'), join(directory, 'empty')];
+  await runProgram('etcdctl', ['snapshot', 'save', empty], { env: { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: endpoint } });
+  const cluster = [`--initial-cluster=default=${urlOf(1)}`, `--initial-advertise-peer-urls=${urlOf(1)}`];
+  expect((await run('restore', empty, `--data-dir=${dataDir}`, ...cluster)).code).toBe(0);
+  const restored = await watchraft.start(FIRST_PORT, dataDir);
+  try {
+    await using client = connect({ endpoints: [restored.endpoint] });
+    expect((await client.put('k', 'v', { lease: lease.id })).revision).toBe(2);
+  } finally {
+    await restored.kill('SIGKILL');
+  }
+});
