@@ -12,7 +12,7 @@
  * takes it that there was no compaction, and hashes what the compaction has left.
  *
  * The index gives the places of those records in the order of keys, so they are sorted. Above the compact revision
- * nothing is missing, and the revisions are simply counted through.
+ * the revisions are simply counted through. Only a sparse store has some without a record.
  *
  * Tests compare it with a running etcd 3.4.23 over random histories with compactions. 3.4 refuses to hash at the
  * compact revision itself; later versions do not.
@@ -88,8 +88,11 @@ export class HashReading {
     this.#bytes = 0;
     let left = this.#stage === 'collect' ? this.#collect(recordsMax) : recordsMax;
     for (; left > 0 && this.#stage === 'hash' && this.#bytes < STEP_BYTES_MAX; left--) {
-      const record = this.#state.record({ main: this.#main, sub: this.#sub });
-      this.#hashNext(record, isTombstone(record));
+      const record = this.#mayBeEmpty
+        ? this.#state.backend.getRecord(this.#main, this.#sub)
+        : this.#state.record({ main: this.#main, sub: this.#sub });
+      if (record === undefined) this.#goOn();
+      else this.#hashNext(record, isTombstone(record));
     }
     if (this.#stage === 'done') this.close();
     return this.#stage === 'done';
@@ -101,6 +104,7 @@ export class HashReading {
    */
   offer({ main, sub, tombstone, keyValue }: ScannedRecord): void {
     assert(this.#stage !== 'collect', 'a record for a hash that does not know which ones it needs');
+    if (this.#stage === 'hash' && this.#mayBeEmpty && main > this.#main) this.#goTo(main);
     if (this.#stage === 'hash' && main === this.#main && sub === this.#sub) this.#hashNext(keyValue, tombstone);
   }
 
@@ -121,6 +125,11 @@ export class HashReading {
     if (this.#closed) return;
     this.#closed = true;
     this.#state.pins.remove(this.#compactRevision);
+  }
+
+  /** Whether revision #main may have no record: a replica with --prefix stores no changes of other keys. */
+  get #mayBeEmpty(): boolean {
+    return this.#state.isSparse && this.#isAbove && this.#subs === 1;
   }
 
   #collect(recordsMax: number): number {
@@ -165,19 +174,21 @@ export class HashReading {
   #goOn(): void {
     if (this.#isAbove) {
       this.#sub++;
-      if (this.#sub < this.#subs) return;
-      this.#main++;
-      this.#sub = 0;
+      if (this.#sub >= this.#subs) this.#goTo(this.#main + 1);
     } else if (this.#kept.next()) {
       this.#main = this.#kept.main;
       this.#sub = this.#kept.sub;
-      return;
     } else {
       this.#isAbove = true;
       // The first write of a store is revision 2.
-      this.#main = Math.max(this.#compactRevision, 1) + 1;
-      this.#sub = 0;
+      this.#goTo(Math.max(this.#compactRevision, 1) + 1);
     }
+  }
+
+  /** Goes to the first record of a revision above the compact revision. */
+  #goTo(main: number): void {
+    this.#main = main;
+    this.#sub = 0;
     if (this.#main > this.#revision) this.#stage = 'done';
     else this.#subs = this.#state.operationCounts.get(this.#main);
   }

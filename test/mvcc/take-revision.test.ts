@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { below, bytesOf, SeededPrng } from '../../src/base/index.ts';
-import { decodeKeyValue, type Event, finish, type KeyValue, Store } from '../../src/mvcc/index.ts';
+import { decodeKeyValue, type Event, finish, type KeyValue, RecordsHash, Store } from '../../src/mvcc/index.ts';
 import { FRESH_SEED } from '../support/fresh-seed.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { rangeOperation } from '../support/range-operation.ts';
@@ -61,4 +61,32 @@ test('revisions without changes in the copied range have no events', () => {
   finish(store.takeSteps(9, [{ ...pair, modRevision: 9, version: 2 }]));
   expect([4, 5, 7, 9].map((main) => store.eventsOf(main).length)).toEqual([0, 1, 0, 1]);
   expect(() => finish(store.takeSteps(9, [pair]))).toThrow('revision 9 after 9');
+});
+
+test.each([3, 4, 6, 7, 9])('revisions without records are left out of the hash at %i, in every way', (revision) => {
+  const records = new RecordMap();
+  const store = new Store(records, leasesOf(), { isSparse: true });
+  const pair = (key: string, main: number): KeyValue => ({
+    key,
+    createRevision: main,
+    modRevision: main,
+    version: 1,
+    value: bytesOf('v'),
+    lease: 0n,
+  });
+  finish(store.takeSteps(4, [pair('a', 4)]));
+  finish(store.takeSteps(7, [pair('b', 7), pair('c', 7)]));
+  finish(store.takeSteps(9, []));
+  const all = new RecordsHash(revision, -1);
+  const [lookedUp, offered] = [store.hashKv(revision), store.hashKv(revision)];
+  for (const record of records.scan()) {
+    all.add(record.main, record.sub, record.tombstone, record.keyValue, 0, record.keyValue.length);
+    offered.offer(record);
+  }
+  // Only the revisions after the last record are left to look up.
+  expect(offered.stage).toBe(revision <= 7 ? 'done' : 'hash');
+  for (const reading of [lookedUp, offered]) {
+    while (!reading.step(1)) continue;
+    expect(reading.result().hash).toBe(all.result());
+  }
 });
