@@ -7,12 +7,12 @@
  * transaction at C. So the changes of C come from a watch, and the range gives only older pairs.
  */
 
-import { type Clock, ERRORS, type KeyRange } from '../base/index.ts';
+import { type Clock, ERRORS, type KeyRange, Status } from '../base/index.ts';
 import { encodeKeyValue, type KeyValue } from '../mvcc/index.ts';
 import type { DurableBackend } from '../storage/index.ts';
 import { CallError } from '../wire/index.ts';
 import type { HeldKeys } from './held-keys.ts';
-import type { Connection } from './link.ts';
+import { type Connection, NoAnswerError } from './link.ts';
 import { EVERYTHING, type RangeAnswer } from './messages.ts';
 import type { Upstream } from './upstream.ts';
 import { CompactedUpstreamError, UpstreamWatch } from './upstream-watch.ts';
@@ -109,7 +109,7 @@ async function* pages({ upstream, keys }: CopyOptions, revision: number): AsyncG
       const { pairs, more }: RangeAnswer = await reading;
       const last = pairs.at(-1);
       const bytes = pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
-      limit = Math.max(1, Math.min(2 * limit, Math.floor((PAGE_BYTES * pairs.length) / bytes), PAGE_PAIRS_MAX));
+      limit = Math.max(1, Math.min(2 * pairs.length, Math.floor((PAGE_BYTES * pairs.length) / bytes), PAGE_PAIRS_MAX));
       if (last !== undefined) range = { ...range, key: `${last.key}\0` };
       reading = more ? readPage(upstream, range, revision, limit) : undefined;
       // An error is thrown when the page is awaited.
@@ -119,12 +119,15 @@ async function* pages({ upstream, keys }: CopyOptions, revision: number): AsyncG
   }
 }
 
+/** Reads up to `limit` pairs, or only one if these are too large or take too long. The next pages grow again. */
 async function readPage(upstream: Upstream, range: KeyRange, revision: number, limit: number): Promise<RangeAnswer> {
   try {
     return await upstream.range({ range, revision, limit, serializable: true });
   } catch (error) {
-    if (error instanceof CallError && error.message === ERRORS.compacted.text)
-      throw new CompactedUpstreamError(revision);
+    if (!(error instanceof CallError)) throw error;
+    if (error.message === ERRORS.compacted.text) throw new CompactedUpstreamError(revision);
+    const isTooMuch = error instanceof NoAnswerError || error.status.code === Status.resourceExhausted;
+    if (isTooMuch && limit > 1) return await readPage(upstream, range, revision, 1);
     throw error;
   }
 }

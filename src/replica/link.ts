@@ -191,6 +191,13 @@ export function isAway(error: CallError): boolean {
   return code === Status.unavailable || code === Status.deadlineExceeded;
 }
 
+/** A call was given up because its answer took too long. */
+export class NoAnswerError extends CallError {
+  constructor(timeoutMs: number) {
+    super({ code: Status.unavailable, message: `the upstream has not answered in ${timeoutMs} ms` });
+  }
+}
+
 /** Makes a unary call on this connection. Rejects with a CallError that has the server's status. */
 export function ask(
   connection: Connection,
@@ -217,7 +224,7 @@ export function ask(
     const call = connection.call(path, listener, metadata);
     const timer = clock.after(timeoutMs, () => {
       call.cancel();
-      reject(new CallError({ code: Status.unavailable, message: `the upstream has not answered in ${timeoutMs} ms` }));
+      reject(new NoAnswerError(timeoutMs));
     });
     call.write(request);
     call.end();

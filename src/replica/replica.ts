@@ -7,7 +7,7 @@
  *        `------ questions, and all other calls ------------------- clients
  */
 
-import { bytesOf, type Clock, keyOf, type Logger, SERVER_VERSION } from '../base/index.ts';
+import { bytesOf, type Clock, keyOf, type Logger, SERVER_VERSION, Status } from '../base/index.ts';
 import { Compactor, pause } from '../node/index.ts';
 import type { Complaints } from '../peer/index.ts';
 import type { BackendOptions, Disk, Tables } from '../storage/index.ts';
@@ -240,7 +240,8 @@ async function firstCopy(options: ReplicaOptions, directory: ReplicaDirectory): 
       return await makeCopy(options, directory, true);
     } catch (error) {
       if (error instanceof CallError && !isAway(error)) {
-        const why = `${error.message}. Its user must be allowed to read all keys`;
+        const isDenied = error.status.code === Status.permissionDenied;
+        const why = isDenied ? `${error.message}. Its user must be allowed to read all keys` : error.message;
         throw new Error(`the upstream does not let the replica copy it: ${why}`, { cause: error });
       }
       if (!(error instanceof CompactedUpstreamError || error instanceof CallError)) throw error;
