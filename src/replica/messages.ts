@@ -1,7 +1,7 @@
 /** Encodes and decodes the few messages of etcd's API that a replica needs to copy the upstream's history. */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, KEY_INFINITY, type KeyRange } from '../base/index.ts';
-import { type EncodedMessage, joined, ProtoReader, ProtoWriter } from '../codec/index.ts';
+import { type EncodedMessage, joined, ProtoReader, ProtoWriter, piecesOf } from '../codec/index.ts';
 import type { KeyValue } from '../mvcc/index.ts';
 
 /** The header of an answer. */
@@ -210,7 +210,9 @@ export function withWatchId(request: Bytes, id: number): Bytes {
 }
 
 export interface WatchAnswerHead {
+  readonly watchId: number;
   readonly isCreated: boolean;
+  readonly isCanceled: boolean;
   /** Set if the answer says that all watchers of the stream have received everything up to this revision. */
   readonly progress: number | undefined;
 }
@@ -218,11 +220,34 @@ export interface WatchAnswerHead {
 /** The watch_id of answers that are about all watchers of a stream. */
 const ALL_WATCHERS = -1;
 
+// Tags of a WatchResponse: proto/rpc.proto.
+const HEADER_TAG = (1 << 3) | 2;
+const FRAGMENT_TAG = 7 << 3;
+const EVENT_TAG = (11 << 3) | 2;
+
+/** Whether events follow the header at once, as in the replica's own answers. Decodes and copies nothing. */
+export function beginsWithEvents(message: EncodedMessage): boolean {
+  const headerBytes = byteAt(message, 1);
+  if (byteAt(message, 0) !== HEADER_TAG || headerBytes >= 0x80) return false;
+  const tag = byteAt(message, 2 + headerBytes);
+  return tag === EVENT_TAG || tag === FRAGMENT_TAG;
+}
+
+/** 0 beyond the end. */
+function byteAt(message: EncodedMessage, place: number): number {
+  let at = place;
+  for (const piece of piecesOf(message)) {
+    if (at < piece.length) return piece[at] as number;
+    at -= piece.length;
+  }
+  return 0;
+}
+
 /** Reads the fields of a watch answer that decide where it goes. */
 export function readWatchAnswer(message: EncodedMessage): WatchAnswerHead {
   const { watchId, created, canceled, changes, header } = decodeWatchAnswer(joined(message));
   const isProgress = watchId === ALL_WATCHERS && !created && !canceled && changes.length === 0;
-  return { isCreated: created, progress: isProgress ? header.revision : undefined };
+  return { watchId, isCreated: created, isCanceled: canceled, progress: isProgress ? header.revision : undefined };
 }
 
 /** Returns a progress answer with its revision replaced. */

@@ -16,7 +16,7 @@
 import { type Bytes, Fifo, type KeyRange, rangeOf } from '../base/index.ts';
 import { decodeWatchRequest } from '../codec/index.ts';
 import type { CallContext, CallMetadata, CallStatus, DuplexHandler, DuplexStream, Message } from '../wire/index.ts';
-import { encodeWatchProgress, progressUpTo, readWatchAnswer, withWatchId } from './messages.ts';
+import { beginsWithEvents, encodeWatchProgress, progressUpTo, readWatchAnswer, withWatchId } from './messages.ts';
 
 export interface SplitWatchOptions {
   readonly here: DuplexHandler;
@@ -33,11 +33,18 @@ export class SplitWatch {
   readonly #call: SidesCall;
   readonly #here: Side;
   #upstream: Side | undefined;
+  /** The watchers that live, as the answers of the sides tell. */
   readonly #sideOf = new Map<number, Side>();
+  /** Those of them whose cancel has no answer yet. */
+  readonly #cancelling = new Set<number>();
+  /** Watchers that the upstream has ended by itself. etcd keeps their ids until it gets a cancel. */
+  readonly #endedUpstream = new Set<number>();
   #lastId = 0;
   readonly #waiting = new Fifo<Bytes>();
   /** True while the first waiting message needs an answer to an earlier one. */
   #isBlocked = false;
+  /** True while the client's half-close waits behind its messages. */
+  #isEndWaiting = false;
   /** The revision of the upstream's last progress answer. It goes to the client once the copy has that revision. */
   #toldUpstream: number | undefined;
 
@@ -54,7 +61,8 @@ export class SplitWatch {
       this.#deliver();
     });
     this.#stream.onHalfClose(() => {
-      for (const side of this.#sides) side.halfClose();
+      this.#isEndWaiting = true;
+      this.#deliver();
     });
     this.#stream.onWritable(() => {
       for (const side of this.#sides) side.writable();
@@ -69,11 +77,14 @@ export class SplitWatch {
   // ---- from the two sides ----
 
   write(side: Side, message: Message): boolean {
-    if (side.creations === 0 && this.#upstream === undefined) return this.#stream.write(message);
-    const { isCreated, progress } = readWatchAnswer(message);
+    if (beginsWithEvents(message)) return this.#stream.write(message);
+    const { watchId, isCreated, isCanceled, progress } = readWatchAnswer(message);
     if (isCreated) side.creations--;
+    // A refusal has both marks.
+    if (isCreated && !isCanceled) this.#sideOf.set(watchId, side);
+    if (isCanceled && !isCreated) this.#forget(side, watchId);
     const isWritable = progress === undefined ? this.#stream.write(message) : this.#progress(side, progress, message);
-    if (isCreated) this.#deliver();
+    if (isCreated || isCanceled) this.#deliver();
     return isWritable;
   }
 
@@ -93,6 +104,13 @@ export class SplitWatch {
     else this.#stream.resume();
   }
 
+  #forget(side: Side, id: number): void {
+    if (this.#sideOf.get(id) !== side) return;
+    this.#sideOf.delete(id);
+    const wasAsked = this.#cancelling.delete(id);
+    if (!wasAsked && side === this.#upstream) this.#endedUpstream.add(id);
+  }
+
   // ---- from the client ----
 
   #deliver(): void {
@@ -103,6 +121,10 @@ export class SplitWatch {
       this.held();
       return;
     }
+    if (this.#isEndWaiting) {
+      this.#isEndWaiting = false;
+      for (const side of this.#sides) side.halfClose();
+    }
     if (!this.#isBlocked) return;
     this.#isBlocked = false;
     this.held();
@@ -112,21 +134,33 @@ export class SplitWatch {
   #take(message: Bytes): boolean {
     const request = decodeWatchRequest(message);
     if (request.kind === 'create') {
+      if (this.#cancelling.has(request.watchId)) return false;
       const isHere = this.#options.holds(rangeOf(request.key || '\0', request.rangeEnd));
+      // An id that is in use goes to its side, which refuses it.
       const side = this.#sideOf.get(request.watchId) ?? (isHere ? this.#here : this.#openUpstream());
       if (this.#sides.some((other) => other !== side && other.creations > 0)) return false;
       this.#lastId = Math.max(this.#lastId + 1, request.watchId);
       const id = request.watchId || this.#lastId;
-      this.#sideOf.set(id, side);
       side.creations++;
       side.deliver(withWatchId(message, id));
     } else if (request.kind === 'cancel') {
-      const id = Number(request.watchId);
-      (this.#sideOf.get(id) ?? this.#here).deliver(message);
-      this.#sideOf.delete(id);
+      return this.#cancel(Number(request.watchId), message);
     } else {
       (this.#upstream ?? this.#here).deliver(message);
     }
+    return true;
+  }
+
+  #cancel(id: number, message: Bytes): boolean {
+    const side = this.#sideOf.get(id);
+    if (side !== undefined) {
+      this.#cancelling.add(id);
+      side.deliver(message);
+      return true;
+    }
+    // The watcher may be one of those that are being created.
+    if (this.#sides.some(({ creations }) => creations > 0)) return false;
+    (this.#endedUpstream.delete(id) ? this.#openUpstream() : this.#here).deliver(message);
     return true;
   }
 
