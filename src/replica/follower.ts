@@ -9,7 +9,7 @@
  * an older state may have given the same number to another change.
  */
 
-import { type Clock, type Logger, present } from '../base/index.ts';
+import { type Clock, ERRORS, type Logger, present } from '../base/index.ts';
 import { decodeKeyValue, type Event, type KeyValue } from '../mvcc/index.ts';
 import { nextTurn, pause, Slices } from '../node/index.ts';
 import { type Complaints, Interruption } from '../peer/index.ts';
@@ -20,7 +20,8 @@ import type { Arrivals } from './arrivals.ts';
 import type { CopiedState } from './copied-state.ts';
 import type { HeldKeys } from './held-keys.ts';
 import type { Connection } from './link.ts';
-import type { AnswerHeader } from './messages.ts';
+import { type AnswerHeader, EVERYTHING } from './messages.ts';
+import { digestOf, saveDigest, savedDigest } from './revision-digest.ts';
 import { isStaleToken, type Upstream } from './upstream.ts';
 import { CompactedUpstreamError, UpstreamWatch } from './upstream-watch.ts';
 
@@ -159,7 +160,7 @@ export class Follower {
       for (const change of answer.changes) changes.push(change);
       // What has arrived together is stored together. Then the watchers are told of it with fewer messages.
       if (answer.isFragment || changes.length === 0 || watch.hasNext) continue;
-      if (!isChecked) changes = this.#check(changes);
+      if (!isChecked) changes = await this.#interruption.unless(this.#check(changes));
       isChecked = true;
       await this.#takeAll(changes);
       changes = [];
@@ -180,28 +181,49 @@ export class Follower {
   }
 
   /** Removes the revision that the copy already has. Throws OtherHistoryError if the upstream's is a different one. */
-  #check(changes: KeyValue[]): KeyValue[] {
+  async #check(changes: KeyValue[]): Promise<KeyValue[]> {
     const { state, keys } = this.#options;
-    const { currentRevision } = state;
-    const putsOf = (pairs: readonly KeyValue[]): readonly KeyValue[] =>
-      pairs.filter(({ key, version }) => version > 0 && keys.has(key));
-    // Either side may have compacted the deletes, but not the newest puts.
-    const there = putsOf(changes.filter(({ modRevision }) => modRevision === currentRevision));
-    const here = putsOf(state.eventsOf(currentRevision).map(pairOf));
-    if (there.length !== here.length || !here.every((pair, at) => isSame(pair, there[at]))) {
+    const { currentRevision, backend } = state;
+    const there = changes.filter(({ modRevision }) => modRevision === currentRevision);
+    const held = there.filter(({ key }) => keys.has(key));
+    const here = state.eventsOf(currentRevision).map(({ kv }) => decodeKeyValue(kv));
+    const saved = savedDigest(backend, currentRevision);
+    const isEqual = saved === undefined ? digestOf(here) === digestOf(held) : saved === digestOf(there);
+    // A compaction at this revision may have taken its deletes on either side, but not its puts.
+    if (!haveSamePuts(here, held) || !(isEqual || (await this.#isCompactedUpstream(currentRevision)))) {
       throw new OtherHistoryError(`revision ${currentRevision} of the upstream is another one than what was copied`);
+    }
+    if (saved === undefined && !keys.isEverything && !this.#isStopped) {
+      saveDigest(backend, currentRevision, there);
+      this.commit();
     }
     return changes.filter(({ modRevision }) => modRevision > currentRevision);
   }
 
+  /** Whether the upstream has compacted at `revision` or later. The read is linearizable: this member may lag. */
+  async #isCompactedUpstream(revision: number): Promise<boolean> {
+    const range = { key: EVERYTHING.key, end: undefined };
+    try {
+      await this.#options.upstream.range({ range, revision: revision - 1, countOnly: true });
+      return false;
+    } catch (error) {
+      if (error instanceof CallError && error.message === ERRORS.compacted.text) return true;
+      throw error;
+    }
+  }
+
   /** Stores whole revisions, in order. */
   async #takeAll(changes: readonly KeyValue[]): Promise<void> {
-    const slices = new Slices(this.#options.clock);
+    const { clock, keys, state } = this.#options;
+    const slices = new Slices(clock);
     for (let at = 0; at < changes.length; ) {
       const main = present(changes[at], 'a change').modRevision;
       let end = at + 1;
       while (changes[end]?.modRevision === main) end++;
-      const late = this.#take(main, changes.slice(at, end));
+      const pairs = changes.slice(at, end);
+      // Only the last one gets a digest: the next watch begins there, unless the replica crashes before.
+      if (end === changes.length && !keys.isEverything) saveDigest(state.backend, main, pairs);
+      const late = this.#take(main, pairs);
       if (late !== undefined) await this.#interruption.unless(late);
       at = end;
       if (++this.#unsent >= REVISIONS_MAX || slices.isOver) await this.#untilSent();
@@ -253,16 +275,10 @@ export class Follower {
   }
 }
 
-const DELETED: Omit<KeyValue, 'key'> = {
-  createRevision: 0,
-  modRevision: 0,
-  version: 0,
-  value: new Uint8Array(0),
-  lease: 0n,
-};
-
-function pairOf({ type, key, kv }: Event): KeyValue {
-  return type === 'put' ? decodeKeyValue(kv) : { ...DELETED, key };
+function haveSamePuts(here: readonly KeyValue[], there: readonly KeyValue[]): boolean {
+  const ours = here.filter(({ version }) => version > 0);
+  const theirs = there.filter(({ version }) => version > 0);
+  return ours.length === theirs.length && ours.every((pair, at) => isSame(pair, theirs[at]));
 }
 
 function isSame(a: KeyValue, b: KeyValue | undefined): boolean {

@@ -1,0 +1,102 @@
+/** A replica notices that its newest revision is another one upstream, and takes no compaction for that. */
+
+import { expect, test } from 'vitest';
+import { ERRORS } from '../../src/base/index.ts';
+import { etcdserverpb as pb } from '../../src/gen/etcd.js';
+import { finish } from '../../src/mvcc/index.ts';
+import { Complaints } from '../../src/peer/index.ts';
+import { Arrivals } from '../../src/replica/arrivals.ts';
+import { CopiedState } from '../../src/replica/copied-state.ts';
+import { Follower, OtherHistoryError } from '../../src/replica/follower.ts';
+import { HeldKeys } from '../../src/replica/held-keys.ts';
+import { RecordBackend } from '../../src/storage/index.ts';
+import { WatchableStore } from '../../src/watch/index.ts';
+import { MemoryLogger } from '../support/memory-logger.ts';
+import { MemoryTable } from '../support/memory-table.ts';
+import { SteppedClock } from '../support/stepped-clock.ts';
+import { UNGATHERED } from '../support/ungathered.ts';
+import { answer, scriptedUpstream } from './scripted-upstream.ts';
+
+const clock = new SteppedClock();
+const FIRST = 'a1=1 a2=1 b1=1 b2=1';
+
+async function load(table: MemoryTable): Promise<CopiedState> {
+  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => expect.fail(String(error)) });
+  return await CopiedState.load(backend, clock);
+}
+
+/** Starts from the table and follows to the end of `history`: revisions from 2 on, 'k=v' a put, 'k' a delete. */
+async function follow(table: MemoryTable, prefix: string, history: readonly string[], compacted = 0): Promise<void> {
+  const state = await load(table);
+  const header = { revision: history.length + 1 };
+  const changes = history.flatMap((text, at) =>
+    (text.match(/\S+/g) ?? []).map((change) => {
+      const [key, value] = change.split('=').map((part) => Buffer.from(part));
+      return {
+        kv: { key: key ?? null, mod_revision: at + 2, ...(value && { value, version: 1, create_revision: at + 2 }) },
+      };
+    }),
+  );
+  const upstream = scriptedUpstream(clock, {
+    range: ({ revision }, listener) => {
+      if (Number(revision) >= compacted) answer(listener, pb.RangeResponse.encode({ header }).finish());
+      else listener.ended({ code: ERRORS.compacted.status, message: ERRORS.compacted.text });
+    },
+    watch: (request, listener) => {
+      const events = changes.filter(({ kv }) => kv.mod_revision >= Number(request.create_request?.start_revision));
+      listener.message(pb.WatchResponse.encode({ header, created: true }).finish());
+      listener.message(pb.WatchResponse.encode({ header, events }).finish());
+    },
+  });
+  const arrivals = new Arrivals(clock, 1000, state.currentRevision);
+  const follower = new Follower({
+    upstream,
+    clock,
+    logger: new MemoryLogger(),
+    complaints: new Complaints(clock),
+    keys: new HeldKeys([prefix]),
+    state,
+    watchable: new WatchableStore(state, clock),
+    arrivals,
+    introduction: '',
+    heard: () => undefined,
+    copyAnew: () => expect.fail('nothing is missing'),
+  });
+  // The upstream answers within this turn, also when it has no new revision.
+  const turn = new Promise((resolve) => void setImmediate(resolve));
+  await Promise.race([follower.run(), turn.then(() => arrivals.reached(header.revision))]);
+  follower.stop();
+  await state.backend.checkpoint();
+}
+
+test.each([
+  ['a', 'b3=1', 'b3=2'],
+  ['a', 'b3=1', 'b4=1'],
+  ['a', 'a3=1 b1', 'a3=1 b2'],
+  ['a', 'a1', 'a2'],
+  ['', 'a1', 'a2'],
+  ['', 'a1', 'a1 a2'],
+])('with prefix "%s", "%s" is told from "%s"', async (prefix, copied, other) => {
+  const table = new MemoryTable();
+  await follow(table, prefix, [FIRST, copied]);
+  await expect(follow(table, prefix, [FIRST, other, 'c=1'])).rejects.toThrow(OtherHistoryError);
+  await follow(table, prefix, [FIRST, copied, 'c=1']);
+});
+
+test.each(['', 'a'])('with prefix "%s", a compaction may take deletes, but not change puts', async (prefix) => {
+  const table = new MemoryTable();
+  await follow(table, prefix, [FIRST, 'a1 a3=1 b1']);
+  await expect(follow(table, prefix, [FIRST, 'a3=2', 'c=1'], 3)).rejects.toThrow(OtherHistoryError);
+  await follow(table, prefix, [FIRST, 'a3=1', 'c=1'], 3);
+});
+
+test.each([false, true])('a revision from an earlier build is accepted (older digest: %s)', async (hasOlder) => {
+  const table = new MemoryTable();
+  if (hasOlder) await follow(table, 'a', ['b1=1']);
+  const { store, backend } = await load(table);
+  finish(store.takeSteps(3, []));
+  backend.commit({ index: 3, term: 0 });
+  await backend.checkpoint();
+  await follow(table, 'a', ['b1=1', 'b2=1']);
+  await expect(follow(table, 'a', ['b1=1', 'b2=2', 'c=1'])).rejects.toThrow(OtherHistoryError);
+});
