@@ -1,5 +1,6 @@
 /** A snapshot of the state that is read from a copy of LevelDB's files, mostly in a thread of its own. */
 
+import { isMainThread } from 'node:worker_threads';
 import { BackendDamagedError, type StatePlace, type TakeEtcdRows, type TakeRecord } from './backend.ts';
 import { etcdRows, takeEachRow } from './etcd-rows.ts';
 import { KEY_TRAILER_BYTES, type LevelRows } from './level-block.ts';
@@ -43,11 +44,8 @@ export function openStateFiles({ path, appliedIndex }: StatePlace): FilesSnapsho
 
 /** A row in a block has three lengths, the trailer of its key and the head of its record besides the KeyValue. */
 const ROW_BYTES_MIN: number = 3 + KEY_TRAILER_BYTES + RECORD_HEAD_BYTES;
-/**
- * Blocks whose records are taken one by one between two pauses. A thousand small records, which are compressed, need as
- * much.
- */
-const SLICE_BYTES = 32 * 1024;
+/** Blocks that the main thread takes between two pauses: one or two thousand small records, which are compressed. */
+const SLICE_BYTES = 16 * 1024;
 /** Reading all records takes longer than sending a file that is larger by this factor. */
 const DELETED_PART_MAX = 1.25;
 
@@ -93,7 +91,7 @@ export class FilesSnapshot extends TableSnapshot {
       if (takeRows === undefined) takeEachRow(found, take);
       else takeRows(found.rows, found.lengths);
     };
-    const bytesMax = takeRows === undefined ? SLICE_BYTES : BLOCKS_BYTES_MAX;
+    const bytesMax = isMainThread || takeRows === undefined ? SLICE_BYTES : BLOCKS_BYTES_MAX;
     yield* this.#files.each(from, RECORD_KEYS_TO, taken, { take: takeBlocks, bytesMax });
   }
 

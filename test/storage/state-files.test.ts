@@ -225,3 +225,21 @@ test.each([
   await backend.close();
   expect(pauses).toBeGreaterThanOrEqual(20);
 });
+
+test('the event loop gets rows in small steps, however well they are compressed', async () => {
+  const backend = await opened();
+  for (let main = 2; main < 40_000; main++) backend.putRecord(main, 0, false, new Uint8Array(60));
+  backend.commit({ index: 1, term: 1 });
+  const files = present(await backend.files(), 'files');
+  const state = openStateFiles(files.place);
+  const counts: number[] = [];
+  for await (const _ of state.eachRecord(
+    () => undefined,
+    (_rows, { length }) => void counts.push(length),
+  ));
+  state.close();
+  await files.close();
+  await backend.close();
+  expect(counts.length).toBeGreaterThan(0);
+  expect(Math.max(...counts)).toBeLessThan(3000);
+});
