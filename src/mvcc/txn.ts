@@ -113,24 +113,15 @@ export function mayWrite(operation: Operation): boolean {
 /** Carries out a plan. Nothing may have been written since it was made. */
 export function* executePlan(write: WriteTxn, plan: TxnPlan): Steps<TxnResult> {
   const results: OperationResult[] = [];
-  for (const step of plan.steps) results.push(yield* executeStep(write, step));
-  return { kind: 'txn', succeeded: plan.succeeded, results, revision: write.revision };
-}
-
-function* executeStep(write: WriteTxn, step: TxnPlan['steps'][number]): Steps<OperationResult> {
-  switch (step.kind) {
-    case 'plan':
-      return yield* executePlan(write, step);
-    case 'put':
-      yield* write.pause();
-      return write.put(step);
-    case 'deleteRange':
-      return yield* write.deleteRangeSteps(step);
-    case 'range':
-      return yield* write.rangeSteps(step);
-    default:
-      return unreachable(step);
+  for (const step of plan.steps) {
+    if (step.kind === 'put') {
+      if (write.endsStep()) yield;
+      results.push(write.put(step));
+    } else if (step.kind === 'deleteRange') results.push(yield* write.deleteRangeSteps(step));
+    else if (step.kind === 'range') results.push(yield* write.rangeSteps(step));
+    else results.push(yield* executePlan(write, step));
   }
+  return { kind: 'txn', succeeded: plan.succeeded, results, revision: write.revision };
 }
 
 /** The number of operations in the plan, nested ones included. */

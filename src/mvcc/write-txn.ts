@@ -77,11 +77,11 @@ export class WriteTxn {
     return { kind: 'put', prevKv: prevKv ? previous : undefined, revision: main };
   }
 
-  /** To be called between operations: ends the step if it has done enough. */
-  *pause(): Steps<void> {
-    if (this.#left > 0) return;
-    yield;
+  /** To be called between operations. True if the step has done enough: the caller yields, and the next one begins. */
+  endsStep(): boolean {
+    if (this.#left > 0) return false;
     this.#left = KEYS_PER_STEP;
+    return true;
   }
 
   /** Deletes the keys of the range, in their order. */
@@ -96,7 +96,7 @@ export class WriteTxn {
     const prevKvs: Bytes[] | undefined = prevKv ? [] : undefined;
     const before = this.#events.length;
     for (let from: Key | undefined = range.key; from !== undefined; ) {
-      yield* this.pause();
+      if (this.endsStep()) yield;
       from = this.#deleteSome(from, end, prevKvs);
     }
     this.#operations++;

@@ -19,7 +19,6 @@ import {
   joined,
   lengthOf,
   ProtoWriter,
-  piecesOf,
   type ResponseHeader,
   writeHeader,
 } from '../../codec/index.ts';
@@ -160,7 +159,8 @@ export class ResponseEncoder {
 
   /** The message to one of the watchers. */
   message(fragment: EncodedMessage, watchId: number): Message {
-    return watchId === 0 ? fragment : [...piecesOf(fragment), idField(watchId)];
+    if (watchId === 0) return fragment;
+    return fragment instanceof Uint8Array ? [fragment, idField(watchId)] : [...fragment, idField(watchId)];
   }
 
   #whole(events: WatchResponse['events'], head: Bytes, prevKv: boolean): EncodedMessage {

@@ -19,6 +19,9 @@ import { writeDirectly } from './direct-socket.ts';
 /** Parts of this size and larger are not copied. */
 export const PIECE_BYTES_MIN = 2048;
 
+/** A loop copies so few bytes, such as a watcher's id, faster than set(). */
+const LOOP_BYTES_MAX = 8;
+
 const SLAB_BYTES: readonly number[] = [2 * 1024, 16 * 1024, 64 * 1024];
 
 /** Slabs of each size that are kept for reuse. */
@@ -76,7 +79,8 @@ export class Output {
       return;
     }
     const at = this.reserve(length);
-    this.#slab.set(length === bytes.length ? bytes : bytes.subarray(from, to), at);
+    if (length <= LOOP_BYTES_MAX) for (let i = 0; i < length; i++) this.#slab[at + i] = bytes[from + i] as number;
+    else this.#slab.set(length === bytes.length ? bytes : bytes.subarray(from, to), at);
   }
 
   /** The last part of a message in these chunks has been added: they go back to the pool when it is written. */
