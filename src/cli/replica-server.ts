@@ -3,7 +3,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import type { Clock, Logger } from '../base/index.ts';
 import { RealClock } from '../node/index.ts';
-import { boundYoungGeneration } from '../ops/index.ts';
+import { boundYoungGeneration, collectRarely } from '../ops/index.ts';
 import { Complaints } from '../peer/index.ts';
 import {
   HeldKeys,
@@ -31,6 +31,7 @@ const GRACE_MS = 1000;
 /** Resolves when the replica has stopped. Rejects if it cannot start or go on. */
 export async function startReplica(config: ReplicaConfig, logger: Logger): Promise<void> {
   boundYoungGeneration();
+  collectRarely();
   for (let beginsAnew = false; ; beginsAnew = true) {
     try {
       await runReplica(config, logger, beginsAnew);

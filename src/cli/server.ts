@@ -17,7 +17,7 @@ import {
   type NodeSettings,
   RealClock,
 } from '../node/index.ts';
-import { boundYoungGeneration, compileSooner, openGofail, tellReady } from '../ops/index.ts';
+import { boundYoungGeneration, collectRarely, compileSooner, openGofail, tellReady } from '../ops/index.ts';
 import {
   DataDirectoryError,
   type DataDirectoryOptions,
@@ -76,6 +76,7 @@ export async function startServer(
   greet: () => void,
 ): Promise<void> {
   boundYoungGeneration();
+  collectRarely();
   const serving = (): Promise<void> => {
     greet();
     return tellReady(env, logger);

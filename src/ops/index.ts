@@ -7,6 +7,7 @@ export type { LogRotation } from './log-file.ts';
 export * from './logger.ts';
 export type { Counts, Live } from './metric-names.ts';
 export * from './metrics.ts';
+export { collectRarely } from './old-generation.ts';
 export { descriptorLimit } from './process-metrics.ts';
 export * from './rate-limited-log.ts';
 export { tellReady } from './readiness.ts';
