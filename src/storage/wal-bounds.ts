@@ -13,7 +13,7 @@ import {
 } from '../codec/index.ts';
 import type { DiskFile } from './disk.ts';
 import { EMPTY_HARD_STATE, type WalContents } from './wal-reader.ts';
-import { fillWithZeros } from './wal-segment.ts';
+import { fillWithZeros } from './wal-zeros.ts';
 
 /** The most bytes that a hard state takes. */
 export const HARD_STATE_BYTES_MAX = 40;

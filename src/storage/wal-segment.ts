@@ -16,6 +16,7 @@
 
 import type { Clock, Timer } from '../base/index.ts';
 import { type Disk, type DiskFile, errorCode, isOutOfSpace } from './disk.ts';
+import { fillWithZeros, Pace } from './wal-zeros.ts';
 
 /** The size of etcd's segments. */
 export const SEGMENT_BYTES: number = 64 * 1024 * 1024;
@@ -25,13 +26,8 @@ export const SEGMENT_BYTES: number = 64 * 1024 * 1024;
  */
 export const FIRST_BYTES: number = 4 * 1024 * 1024;
 const GROWTH = 4;
-/** Written and synced at a time: 0.3 ms of the main thread, and too little to delay the log's own syncs. */
-const SLICE_BYTES = 1024 * 1024;
-/**
- * Zeros are written in pieces of this size. Linux caches a file in pieces as large as the writes that made them, and
- * each later write and sync goes through a whole piece. With pieces of 1 MiB a small append takes 1.7 times as long.
- */
-const ZEROS = new Uint8Array(32 * 1024);
+/** With less room on the disk a spare is made at full speed, before others take that room. */
+const PLENTY_BYTES = 1024 * 1024 * 1024;
 
 export interface SegmentName {
   readonly sequence: number;
@@ -55,19 +51,6 @@ export function parseSegmentFileName(fileName: string): SegmentName | undefined 
 
 export function isSpareFileName(fileName: string): boolean {
   return fileName.endsWith('.tmp');
-}
-
-/** Writes zeros to [from, to) of a file, in slices, and syncs each. */
-export async function fillWithZeros(file: DiskFile, from: number, to: number): Promise<void> {
-  for (let at = from; at < to; at += SLICE_BYTES) {
-    writeZeros(file, at, Math.min(at + SLICE_BYTES, to));
-    await file.sync();
-  }
-}
-
-/** Writes zeros to [from, to) of a file at once, without a sync. For a slice or a group. */
-export function writeZeros(file: DiskFile, from: number, to: number): void {
-  for (let at = from; at < to; at += ZEROS.length) file.write(ZEROS.subarray(0, to - at), at);
 }
 
 /** A file full of zeros that can become a segment. */
@@ -109,6 +92,8 @@ export class SpareSegments {
   #made = 0;
   #lastBytes: number;
   #spare: Promise<Spare> | undefined;
+  /** Belongs to the spare that was begun last. */
+  #pace = new Pace();
   #isShort = false;
   #retry: Timer | undefined;
   #isStopped = false;
@@ -126,9 +111,13 @@ export class SpareSegments {
     return this.#isShort;
   }
 
-  /** Starts to make a spare in the background, unless there is one. If that fails, take() tries again. */
-  prepare(): void {
+  /**
+   * Starts to make a spare in the background, unless there is one. If that fails, take() tries again. The part `due`
+   * of it is made at full speed, the rest slowly.
+   */
+  prepare(due = 1): void {
     if (this.#spare === undefined && this.#retry === undefined && !this.#isStopped) void this.#begin(this.#make());
+    this.#pace.demand(due);
   }
 
   /**
@@ -148,6 +137,7 @@ export class SpareSegments {
   take(isUrgent = false): Promise<Spare> {
     if (isUrgent && this.#spare === undefined) this.#lastBytes = 0;
     const spare = this.#spare ?? this.#begin(this.#make());
+    this.#pace.demand(1);
     this.#spare = undefined;
     return spare;
   }
@@ -178,6 +168,7 @@ export class SpareSegments {
   /** Makes no further attempts. Callers that wait for one go on. */
   stop(): void {
     this.#isStopped = true;
+    this.#pace.demand(1);
     this.#retry?.cancel();
     this.#wake();
   }
@@ -225,7 +216,7 @@ export class SpareSegments {
     if (this.#isStopped) return;
     this.#retry ??= this.#options.clock?.after(delayMs, () => {
       this.#retry = undefined;
-      this.prepare();
+      this.prepare(0);
     });
   }
 
@@ -237,9 +228,16 @@ export class SpareSegments {
     return `${this.#directory}/spare-${this.#made++}.tmp`;
   }
 
+  /** While writes are refused for lack of a spare, it is made at full speed. */
+  #newPace(): Pace {
+    this.#pace = new Pace(this.#isShort ? undefined : this.#options.clock);
+    return this.#pace;
+  }
+
   async #make(): Promise<Spare> {
     const path = this.#nextPath();
-    return this.#fill(await this.#disk.create(path), path);
+    const pace = this.#newPace();
+    return this.#fill(await this.#disk.create(path), path, pace);
   }
 
   /**
@@ -252,18 +250,21 @@ export class SpareSegments {
   }
 
   async #refill(renamed: Promise<void>, path: string): Promise<Spare> {
+    const pace = this.#newPace();
     await renamed;
-    return this.#fill(await this.#disk.open(path), path);
+    return this.#fill(await this.#disk.open(path), path, pace);
   }
 
-  async #fill(file: DiskFile, path: string): Promise<Spare> {
+  async #fill(file: DiskFile, path: string, pace: Pace): Promise<Spare> {
     const bytes = Math.min(this.#options.segmentBytes, Math.max(FIRST_BYTES, GROWTH * this.#lastBytes));
     try {
       const sizeBytes = await file.sizeBytes();
       if (sizeBytes > bytes) await file.truncate(bytes);
+      const freeBytes = await this.#disk.freeBytes(this.#directory);
       // Otherwise the store would find the disk full, too, until this attempt has failed.
-      if ((await this.#disk.freeBytes(this.#directory)) < bytes - sizeBytes) throw new NoRoomError();
-      await fillWithZeros(file, 0, bytes);
+      if (freeBytes < bytes - sizeBytes) throw new NoRoomError();
+      if (freeBytes < PLENTY_BYTES) pace.demand(1);
+      await fillWithZeros(file, 0, bytes, pace);
       return { file, path, bytes };
     } catch (error) {
       // Frees the space. Errors are ignored, because the first error tells more.

@@ -37,15 +37,8 @@ import type { WalCut } from './wal-end.ts';
 import { WalWriteError } from './wal-error.ts';
 import { type WalCall, type WalGroup, WalQueue } from './wal-queue.ts';
 import { EMPTY_HARD_STATE, EMPTY_SNAPSHOT_MARK, readWal, type Segment, type WalContents } from './wal-reader.ts';
-import {
-  FIRST_BYTES,
-  removeSpares,
-  SEGMENT_BYTES,
-  type Spare,
-  SpareSegments,
-  segmentFileName,
-  writeZeros,
-} from './wal-segment.ts';
+import { FIRST_BYTES, removeSpares, SEGMENT_BYTES, type Spare, SpareSegments, segmentFileName } from './wal-segment.ts';
+import { writeZeros } from './wal-zeros.ts';
 
 /**
  * The next segment is made when this share of the current one is used: late enough that a release may have left one to
@@ -190,7 +183,7 @@ export class Wal {
     const spares = spareSegments(disk, directory, options, contents.fileBytes);
     const state = { ...contents, file, position: sealEnd, fileBytes: Math.max(contents.fileBytes, sealEnd) };
     const wal = new Wal(disk, directory, options, spares, state);
-    if (wal.#needsNext) await spares.prepareLater();
+    if (wal.#nextDue > 0) await spares.prepareLater();
     return { wal, ...recovered(contents) };
   }
 
@@ -361,7 +354,8 @@ export class Wal {
       this.#mark = mark ?? this.#mark;
       this.#lastIndex = lastIndex;
     }
-    if (this.#needsNext) this.#spares.prepare();
+    const due = this.#nextDue;
+    if (due > 0) this.#spares.prepare(due);
   }
 
   /** A failpoint that returns an error acts like a failing disk: it ends the log. */
@@ -370,8 +364,10 @@ export class Wal {
     if (text !== undefined) throw new Error(`failpoint ${name}: ${text}`);
   }
 
-  get #needsNext(): boolean {
-    return this.#position > this.#room * (this.#fileBytes < this.#segmentBytes ? PREPARE_YOUNG_AT : PREPARE_AT);
+  /** The part of the next file that should be made by now: all of it when half of the room that was left is used. */
+  get #nextDue(): number {
+    const begin = this.#fileBytes < this.#segmentBytes ? PREPARE_YOUNG_AT : PREPARE_AT;
+    return (this.#position / this.#room - begin) / ((1 - begin) / 2);
   }
 
   /** The bytes of the current file that are to be used. One that the log began anew with is small. */
