@@ -18,6 +18,8 @@ const FIRST = [
 const ONE_CLIENT = { connections: 1, inFlightPerConnection: 1, isTimed: false };
 
 const SETTLE_MS = 2000;
+/** The table has their median. One of them may have the collection with which V8 gives memory back after the puts. */
+const IDLE_TIMES = 5;
 const IDLE_MS = 4000;
 
 /** The last one is the issue of most watchers: how soon does a follower tell them? */
@@ -41,7 +43,8 @@ export const calm: Work = {
           aside(less(`${clients.name}, servers' processor time for each`, 'us', made.usPerPut)),
         );
       }
-      measured.push(await idle(stage, members));
+      await sleep(stage.isQuick ? 0 : SETTLE_MS);
+      for (let time = 0; time < (stage.isQuick ? 1 : IDLE_TIMES); time++) measured.push(await idle(stage, members));
       for (const putsPerSecond of variants(stage, PUTS_PER_SECOND))
         measured.push(...(await paced(stage, members, putsPerSecond)));
       return measured;
@@ -50,7 +53,6 @@ export const calm: Work = {
 };
 
 async function idle(stage: Stage, members: BenchCluster): Promise<Measured> {
-  await sleep(stage.isQuick ? 0 : SETTLE_MS);
   const before = members.processorMs;
   const ms = stage.isQuick ? 200 : IDLE_MS;
   await sleep(ms);
