@@ -24,6 +24,7 @@ import {
   WINDOW_BYTES_INITIAL,
   windowUpdate,
 } from './http2-frame.ts';
+import { PartialMessage } from './partial-message.ts';
 
 /** Receives the messages of a stream. */
 export interface Sink {
@@ -52,13 +53,6 @@ interface Unsent {
   readonly message: Buffer;
   readonly endStream: boolean;
   sentBytes: number;
-}
-
-/** The start of a message whose rest is in later frames. */
-interface PartialMessage {
-  readonly parts: Buffer[];
-  hasBytes: number;
-  readonly needsBytes: number;
 }
 
 export class RawConnection {
@@ -232,16 +226,15 @@ export class RawConnection {
       this.#streamSink[slot]?.message(bytes, at + MESSAGE_HEADER_BYTES, next, this.#readAt);
       at = next;
     }
-    this.#partial[slot] = at < end ? partialOf(bytes, at, end) : undefined;
+    this.#partial[slot] = at < end ? PartialMessage.of(bytes, at, end) : undefined;
   }
 
   #join(partial: PartialMessage, slot: number, start: number, end: number): void {
-    partial.parts.push(Buffer.from(this.#input.subarray(start, end)));
-    partial.hasBytes += end - start;
-    if (partial.hasBytes < partial.needsBytes) return;
-    const joined = Buffer.concat(partial.parts);
-    const view = new DataView(joined.buffer, joined.byteOffset, joined.length);
-    this.#messages(slot, view, 0, joined.length);
+    partial.add(this.#view, start, end);
+    const { view, length } = partial;
+    if (length < MESSAGE_HEADER_BYTES || length < MESSAGE_HEADER_BYTES + view.getUint32(1)) return;
+    this.#messages(slot, view, 0, length);
+    partial.release();
   }
 
   /** Counts received bytes, and opens the windows again that are half used. */
@@ -350,12 +343,4 @@ function idOf(stream: number): number {
 
 function slotOf(id: number): number {
   return ((id - 1) / 2) % STREAMS_MAX;
-}
-
-function partialOf(bytes: DataView, start: number, end: number): PartialMessage {
-  const hasBytes = end - start;
-  const part = Buffer.from(Buffer.from(bytes.buffer, bytes.byteOffset + start, hasBytes));
-  const isLengthKnown = hasBytes >= MESSAGE_HEADER_BYTES;
-  const needsBytes = isLengthKnown ? MESSAGE_HEADER_BYTES + bytes.getUint32(start + 1) : MESSAGE_HEADER_BYTES;
-  return { parts: [part], hasBytes, needsBytes };
 }
