@@ -221,6 +221,8 @@ test('a client that is closed refuses to keep a lease alive, and leaves it at th
     duplex: () => {
       throw closed;
     },
+    signsIn: false,
+    renewToken: () => Promise.resolve(),
     failed: () => undefined,
   };
   expect(() => new KeepAlives(transport, process).keepAlive(7n)).toThrow(closed);
