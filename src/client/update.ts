@@ -71,7 +71,7 @@ export async function update(
     const isSame =
       found === undefined
         ? made === null
-        : made === old && old?.equals(found.value) === true && (lease ?? found.lease) === found.lease;
+        : made === old && old.equals(found.value) && (lease ?? found.lease) === found.lease;
     if (isSame) return { revision: read.revision, value: found?.value };
     const value = made === null ? undefined : bytesOfInput(made, 'the new value');
     // Unless the caller names a lease, the key keeps the one that it has.
