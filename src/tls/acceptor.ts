@@ -125,9 +125,10 @@ export class TlsAcceptor {
   // ---- Private ----
 
   #contextOptions(): SecureContextOptions {
-    const { options } = this.#shown;
     // A resumed session would not be checked against the revocation list again.
-    return this.#policy.requireCertificate ? { ...options, secureOptions: constants.SSL_OP_NO_TICKET } : options;
+    const resuming = this.#policy.requireCertificate ? constants.SSL_OP_NO_TICKET : 0;
+    // A second handshake could bring another certificate, which would name the user without being checked.
+    return { ...this.#shown.options, secureOptions: resuming | constants.SSL_OP_NO_RENEGOTIATION };
   }
 
   #renew(): void {

@@ -104,7 +104,7 @@ export class Credentials {
   /** The reason to refuse a valid certificate of the other side, if its authority has revoked it; else undefined. */
   revocation(certificate: ChainedCertificate): string | undefined {
     const { clock, needsCurrentLists } = this.#options;
-    return this.current.revocations.problem(certificate, needsCurrentLists === true ? clock.wall() : undefined);
+    return this.current.revocations.problem(certificate, clock.wall(), needsCurrentLists === true);
   }
 
   /** The current files that have an end of their validity. */
@@ -121,13 +121,14 @@ export class Credentials {
 
   #load(): CurrentCredentials {
     const { files, protocol } = this.#options;
+    const credential = readCredential(files);
     const options: SecureContextOptions = {
-      ...readCredential(files),
+      ...credential,
       minVersion: protocol.minVersion,
       maxVersion: protocol.maxVersion,
       ...(protocol.ciphers.length === 0 ? {} : { ciphers: protocol.ciphers.join(':'), honorCipherOrder: true }),
     };
-    const revocations = new Revocations(readRevoked(files));
+    const revocations = new Revocations(readRevoked(files), credential.ca);
     try {
       return { options, context: createSecureContext(options), revocations };
     } catch (error) {

@@ -5,7 +5,9 @@
  * stays revoked, and all other certificates are accepted.
  */
 
+import { X509Certificate } from 'node:crypto';
 import { originOf, type RevocationList } from './revocation-list.ts';
+import { authorityOf } from './shown-chain.ts';
 
 /** A certificate with those above it, up to one that signed itself or whose issuer is unknown. */
 export interface ChainedCertificate {
@@ -19,8 +21,11 @@ const CHAIN_MAX = 100;
 export class Revocations {
   /** The lists of each authority. */
   readonly #lists = new Map<string, RevocationList[]>();
+  readonly #trusted: readonly X509Certificate[];
 
-  constructor(lists: readonly RevocationList[]) {
+  /** `trusted` has the authorities in PEM form; none if those of the system are used. */
+  constructor(lists: readonly RevocationList[], trusted: readonly string[] = []) {
+    this.#trusted = lists.length === 0 ? [] : trusted.map((pem) => new X509Certificate(pem));
     for (const list of lists) this.#lists.set(list.issuer, [...(this.#lists.get(list.issuer) ?? []), list]);
   }
 
@@ -32,21 +37,25 @@ export class Revocations {
   }
 
   /**
-   * The reason to refuse the certificate, or undefined. With `needsCurrentAt`, a list past its date refuses all
+   * The reason to refuse the certificate, or undefined. With `needsCurrent`, a list past its date refuses all
    * certificates of its authority.
    */
-  problem(certificate: ChainedCertificate, needsCurrentAt?: number): string | undefined {
+  problem(certificate: ChainedCertificate, wallMs: number, needsCurrent: boolean): string | undefined {
     if (this.#lists.size === 0) return undefined;
     try {
-      return this.#problem(certificate, needsCurrentAt ?? Number.NEGATIVE_INFINITY);
+      const chain = chainOf(certificate);
+      const authority = authorityOf(chain, this.#trusted, wallMs);
+      if (authority !== undefined) chain.push({ raw: authority.raw });
+      else if (this.#trusted.length > 0) return 'its chain has a certificate that is out of date, or not part of it';
+      return this.#problem(chain, needsCurrent ? wallMs : Number.NEGATIVE_INFINITY);
     } catch (error) {
       // The certificate is foreign data. One that cannot be read cannot be looked up.
       return `its certificate cannot be read: ${String(error)}`;
     }
   }
 
-  #problem(certificate: ChainedCertificate, needsCurrentAt: number): string | undefined {
-    for (const { raw } of chainOf(certificate)) {
+  #problem(chain: readonly ChainedCertificate[], needsCurrentAt: number): string | undefined {
+    for (const { raw } of chain) {
       const { issuer, serial } = originOf(raw);
       const lists = this.#lists.get(issuer);
       if (lists === undefined) continue;
@@ -58,7 +67,7 @@ export class Revocations {
   }
 }
 
-function chainOf(certificate: ChainedCertificate): readonly ChainedCertificate[] {
+function chainOf(certificate: ChainedCertificate): ChainedCertificate[] {
   const chain = [certificate];
   let next = certificate.issuerCertificate;
   for (; next !== undefined && next !== chain.at(-1) && chain.length < CHAIN_MAX; next = next.issuerCertificate) {

@@ -287,3 +287,14 @@ test.skipIf(!hasTools('curl'))('a client that tells why it rejects the certifica
     .poll(() => port.refused)
     .toMatchObject([{ error: expect.stringMatching(/^the client does not accept this certificate: .*unknown ca$/) }]);
 });
+
+test('a client cannot renegotiate, which would let it show a certificate that nobody checks', async () => {
+  await using port = await serveKnown();
+  const socket = await dial(port.port, { ...(await ca.issue({ commonName: 'alice' })), maxVersion: 'TLSv1.2' });
+  const outcome = await new Promise((resolve) => {
+    socket.resume().once('error', resolve);
+    socket.renegotiate({}, (error) => resolve(error ?? 'renegotiated'));
+  });
+  socket.destroy();
+  expect(String(outcome)).toContain('no renegotiation');
+});

@@ -1,6 +1,7 @@
 /** Which certificates are accepted, by the trusted authorities and their revocation lists. */
 
 import { join } from 'node:path';
+import forge from 'node-forge';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Authority, Issued } from '../../cluster/certificates/index.ts';
 import { Credentials, type FlagFile, LOOK_MS } from '../../src/tls/index.ts';
@@ -117,6 +118,22 @@ describe('a revocation list', () => {
     const revoked = files().write('crl', issuer.revoke([]) + root.revoke([issuer.cert]));
     await using port = await serve({ files: { authorities: certificates(), revoked } });
     expect(await isLetIn(port, client)).toBe(false);
+  });
+
+  test('is not escaped by showing another certificate of the same name before a revoked one', async () => {
+    const decoy = forge.pki.certificateFromPem(issuer.cert);
+    decoy.serialNumber = '01';
+    decoy.validity.notAfter = decoy.validity.notBefore;
+    decoy.sign(forge.pki.privateKeyFromPem(client.key), forge.md.sha256.create());
+    const hiding = { ...client, cert: client.cert + forge.pki.certificateToPem(decoy) + issuer.cert };
+    const other = await root.subordinate('other');
+    const good = await other.issue({ commonName: 'good' });
+    const revoked = files().write('crl', root.revoke([issuer.cert]));
+    for (const authorities of [files().write('ca', root.cert), certificates()]) {
+      await using port = await serve({ files: { authorities, revoked } });
+      expect(await isLetIn(port, hiding)).toBe(false);
+      expect(await isLetIn(port, { ...good, cert: good.cert + other.cert })).toBe(true);
+    }
   });
 
   test('causes warnings from a day before its date, and has a metric', async () => {
