@@ -58,8 +58,10 @@ export class NodeExchange implements HttpExchange {
     this.peer = `${remoteAddress.includes(':') ? `[${remoteAddress}]` : remoteAddress}:${remotePort}`;
     this.#request = request;
     this.#response = response;
-    // It may be silent for long: it is not idle.
-    request.socket.setTimeout(0);
+    // A client that waits for an answer, or for its next piece, is not idle. One that owes its request is.
+    response.on('timeout', () => {
+      if (!request.complete && !response.headersSent) response.destroy();
+    });
     // A client that goes while its body is read is heard of below.
     request.on('error', () => undefined);
     response.on('error', () => undefined);

@@ -26,6 +26,9 @@ const IDLE_MS_MAX = 60_000;
  */
 const HEADER_MS_MAX = 60_000;
 
+/** Requests that may wait behind another on a connection. A client that sends more is cut off. */
+export const PIPELINED_MAX = 1024;
+
 export interface HttpServerOptions {
   readonly routes: HttpRoutes;
   /** By path: what is asked by POST, over HTTP/1 alone. */
@@ -41,6 +44,7 @@ export interface HttpServerOptions {
   /** Hears of errors that handlers throw, of which the client sees status 500 only. */
   readonly onError: (path: string, error: unknown) => void;
   readonly headerMsMax?: number;
+  readonly idleMsMax?: number;
 }
 
 export class HttpServer {
@@ -53,20 +57,21 @@ export class HttpServer {
   /** Those on which an answer is under way. */
   readonly #busy = new Set<Duplex>();
   readonly #exchanges = new Set<NodeExchange>();
+  readonly #pipelined = new WeakMap<Duplex, { count: number }>();
   #closing = false;
 
   constructor(options: HttpServerOptions) {
     this.#options = options;
     this.#held = options.held ?? new HeldBytes();
     this.#access = options.access ?? new HttpAccess();
-    const { headerMsMax = HEADER_MS_MAX } = options;
+    const { headerMsMax = HEADER_MS_MAX, idleMsMax = IDLE_MS_MAX } = options;
     this.#server = createServer({ connectionsCheckingInterval: headerMsMax / 2 }, (request, response) => {
       void this.#answer(request, response);
     });
     this.#server.headersTimeout = headerMsMax;
-    this.#server.timeout = IDLE_MS_MAX;
+    this.#server.timeout = idleMsMax;
     // Node's five seconds would make Prometheus connect anew for each scrape.
-    this.#server.keepAliveTimeout = IDLE_MS_MAX;
+    this.#server.keepAliveTimeout = idleMsMax;
     // A body may be a conversation. One of which nothing comes is cut as idle.
     this.#server.requestTimeout = 0;
     // It never does listen, the port does. But Node looks after headers that do not come only from this event on.
@@ -94,6 +99,8 @@ export class HttpServer {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { socket } = request;
+    if (response.socket === null) await this.#turnOf(response, socket);
+    if (socket.destroyed) return;
     this.#busy.add(socket);
     response.once('close', () => this.#busy.delete(socket));
     const held = present(this.#holders.get(socket), 'what is held for a connection');
@@ -113,6 +120,18 @@ export class HttpServer {
     response.end(body, () => held.add(-body.length));
   }
 
+  /**
+   * Waits until the requests before a pipelined one are answered. Until then Node would not tell its handler that the
+   * client has gone. Never resolves if it does go.
+   */
+  async #turnOf(response: ServerResponse, socket: Duplex): Promise<void> {
+    const waiting = this.#pipelined.get(socket) ?? { count: 0 };
+    this.#pipelined.set(socket, waiting);
+    if (++waiting.count > PIPELINED_MAX) socket.destroy();
+    await new Promise((resolve) => response.once('socket', resolve));
+    waiting.count--;
+  }
+
   /** Whether it is one, and begins. */
   #exchange(
     request: IncomingMessage,
@@ -120,17 +139,14 @@ export class HttpServer {
     held: Holder,
     headers: Readonly<Record<string, string>>,
   ): boolean {
-    const { url = '', socket } = request;
+    const { url = '' } = request;
     const [path] = splitUrl(url);
     const page = this.#options.site?.(path);
     const handler = page ?? (request.method === 'POST' ? this.#options.exchanges?.get(path) : undefined);
     if (handler === undefined) return false;
     const exchange = new NodeExchange(url, request, response, held);
     this.#exchanges.add(exchange);
-    response.once('close', () => {
-      this.#exchanges.delete(exchange);
-      socket.setTimeout(IDLE_MS_MAX);
-    });
+    response.once('close', () => this.#exchanges.delete(exchange));
     if (this.#closing) response.shouldKeepAlive = false;
     if (page === undefined) for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
     handler(exchange);
