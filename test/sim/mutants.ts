@@ -53,8 +53,8 @@ export const MUTANTS: readonly Mutant[] = [
     'ack-before-sync',
     'the log says that a group is on disk before it is synced',
     'storage/wal.ts',
-    "'walBeforeSync');\n    await this.#sync();",
-    "'walBeforeSync');\n    void this.#sync().catch(() => undefined);",
+    '    await this.#file.sync();\n    this.#options.onSync',
+    '    void this.#file.sync().catch(() => undefined);\n    this.#options.onSync',
   ),
   mutant(
     64,
