@@ -45,7 +45,7 @@ function split() {
       end: nothing,
       fail: nothing,
     },
-    {} as CallContext,
+    { onCancelled: () => undefined, onEnded: () => undefined } as unknown as CallContext,
   ).serve();
   return {
     got,
