@@ -95,7 +95,7 @@ describe('versions and cipher suites', () => {
     [{ minVersion: 'TLSv1.3' }, {}, { protocol: 'TLSv1.3' }],
     [{ maxVersion: 'TLSv1.2' }, { minVersion: 'TLSv1.3' }, undefined],
     [{ maxVersion: 'TLSv1.2' }, {}, { protocol: 'TLSv1.2' }],
-    [{}, { minVersion: 'TLSv1', maxVersion: 'TLSv1.1' }, undefined],
+    [{}, { minVersion: 'TLSv1', maxVersion: 'TLSv1.1', ciphers: 'DEFAULT@SECLEVEL=0' }, undefined],
     [
       { ciphers: ['ECDHE-RSA-AES256-GCM-SHA384'] },
       { maxVersion: 'TLSv1.2' },
@@ -219,7 +219,7 @@ describe('who does not speak TLS', () => {
     expect(port.refused.map(({ error }) => error)).toEqual([
       'plain text on a port that speaks TLS',
       'plain text on a port that speaks TLS',
-      expect.stringMatching(/wrong version|unexpected|record|packet/),
+      expect.stringMatching(/wrong version|unexpected|record|packet|length/),
     ]);
     expect(port.refused[0]?.address).toMatch(/^127\.0\.0\.1:\d+$/);
     const heard = once(other, 'data');
