@@ -5,9 +5,8 @@
  * each turn of its event loop gets there only after ten thousand single writes. Until then a write takes up to three
  * times the processor time.
  *
- * From its release 12 on, V8 has two optimizing compilers. The quick one begins early. The thorough one needs as much
- * processor time as it saves in ten thousand single writes. With few processors it takes that time from the event loop,
- * so there it begins late.
+ * From its release 12 on, V8 has two optimizing compilers. The quick one begins early. The thorough one pays off only
+ * after thousands of single writes. On few processors it takes its time from the event loop, so there it begins late.
  */
 
 import { availableParallelism } from 'node:os';

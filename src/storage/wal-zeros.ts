@@ -18,7 +18,7 @@ const SLOW_SLICE_BYTES = 128 * 1024;
 export const ZEROS_PAUSE_MS = 25;
 /**
  * Zeros are written in pieces of this size. Linux caches a file in pieces as large as the writes that made them, and
- * each later write and sync goes through a whole piece. With pieces of 1 MiB a small append takes 1.7 times as long.
+ * each later write and sync goes through a whole piece. So large pieces make small appends slow.
  */
 const ZEROS = new Uint8Array(32 * 1024);
 

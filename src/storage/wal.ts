@@ -364,7 +364,7 @@ export class Wal {
     if (text !== undefined) throw new Error(`failpoint ${name}: ${text}`);
   }
 
-  /** The part of the next file that should be made by now: all of it when half of the room that was left is used. */
+  /** The part of the next file that is due. It is 0 where the making begins, and 1 halfway from there to the end. */
   get #nextDue(): number {
     const begin = this.#fileBytes < this.#segmentBytes ? PREPARE_YOUNG_AT : PREPARE_AT;
     return (this.#position / this.#room - begin) / ((1 - begin) / 2);

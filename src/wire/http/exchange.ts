@@ -58,7 +58,7 @@ export class NodeExchange implements HttpExchange {
     this.peer = `${remoteAddress.includes(':') ? `[${remoteAddress}]` : remoteAddress}:${remotePort}`;
     this.#request = request;
     this.#response = response;
-    // A client that waits for an answer, or for its next piece, is not idle. One that owes its request is.
+    // The idle limit cuts only a request whose body is incomplete and whose answer has not begun.
     response.on('timeout', () => {
       if (!request.complete && !response.headersSent) response.destroy();
     });

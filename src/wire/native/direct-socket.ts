@@ -2,7 +2,7 @@
  * Reads and writes a plain socket past Node's streams.
  *
  * For each read a stream allocates 64 kB, copies what has arrived, and schedules a callback. For each write it makes a
- * request object and schedules another callback. For a small message that costs more than HTTP/2 and gRPC together.
+ * request object and schedules another callback. A replicated write pays for that on every member.
  *
  * Node has no public way to do without on a socket that a server has accepted, so this file uses the socket's handle.
  * Where that is not as expected, and for TLS, everything goes through the stream. The stream always handles errors and
