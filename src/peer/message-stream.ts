@@ -22,6 +22,7 @@ export interface StreamProblem {
 }
 
 export class MessageStream {
+  readonly url: string;
   readonly #channel: ClientConnection;
   readonly #call: ClientCall;
   readonly #events: MessageStreamEvents;
@@ -29,6 +30,7 @@ export class MessageStream {
 
   /** Throws a TypeError for an invalid URL. */
   constructor(url: string, openChannel: OpenChannel, events: MessageStreamEvents) {
+    this.url = url;
     this.#events = events;
     this.#channel = openChannel(url);
     this.#call = this.#channel.call(MESSAGES_METHOD, {

@@ -84,7 +84,7 @@ export class PeerLink {
 
   /** The URL in use, or the next one to try. */
   get url(): string | undefined {
-    return this.#urls[this.#attempts % Math.max(1, this.#urls.length)];
+    return this.#stream?.url ?? this.#urls[this.#attempts % Math.max(1, this.#urls.length)];
   }
 
   /** Whether the peer has acknowledged the hello on the current stream. */
@@ -216,12 +216,13 @@ export class PeerLink {
   }
 
   #ended(problem: StreamProblem): void {
+    const { url } = this;
     this.#stream = undefined;
     if (this.#closed) {
       this.#closing?.();
       return;
     }
-    this.#tellOf(problem);
+    this.#tellOf(problem, url);
     if (problem.exclusion !== undefined) this.#options.excluded(problem.exclusion);
     if (this.#isOpen && this.#options.clock.now() - this.#openedAt >= RECONNECT_MS_MAX) this.#failuresInARow = 0;
     this.#isOpen = false;
@@ -232,9 +233,9 @@ export class PeerLink {
     this.#openAfter(delayMs * (0.5 + fraction(this.#options.prng) / 2));
   }
 
-  #tellOf({ text, refused }: StreamProblem): void {
+  #tellOf({ text, refused }: StreamProblem, url: string | undefined): void {
     const { logger, observer, peer } = this.#options;
-    const fields = { peer, url: this.url, error: text };
+    const fields = { peer, url, error: text };
     if (this.#isOpen) {
       observer.disconnected(peer);
       logger.warn('lost the connection to a peer', fields);

@@ -164,6 +164,15 @@ describe('connecting', () => {
     await world.until(() => inbox.messages.length === 1);
   });
 
+  test('questions and snapshots go where the open stream goes, also after new URLs', async () => {
+    const [, port] = await world.serve('2', inbox);
+    const one = memberOne([port]);
+    await world.until(() => one.isConnected('2'));
+    one.setPeers([{ id: '2', urls: [`https://127.0.0.1:${port}`] }]);
+    expect([...(await one.ask('2', Uint8Array.of(7)))]).toEqual([7]);
+    await one.sendSnapshot(installSnapshot('1', '2'), new TestSnapshot(1));
+  });
+
   test('a peer of another cluster is tried again, and logged once', async () => {
     let hellos = 0;
     const port = await serveStreams((stream) => {
