@@ -61,7 +61,7 @@ export class ReadQueue {
 
   answered({ ticket, index }: ReadOutcome): void {
     const reads = this.#take(ticket);
-    if (index === undefined) this.#waiting = [...this.#waiting, ...reads].sort((a, b) => a.deadline - b.deadline);
+    if (index === undefined) this.#askAgain(reads);
     else for (const read of reads) read.resolve(index);
   }
 
@@ -84,6 +84,14 @@ export class ReadQueue {
     this.#waiting = [];
     this.#asked.clear();
     for (const read of all) read.reject(new RequestError('stopped'));
+  }
+
+  /** Late reads end here. A question lasts as long as its youngest read, so new reads would keep them for ever. */
+  #askAgain(reads: readonly PendingRead[]): void {
+    const now = this.#clock.now();
+    const over = reads.filter(({ deadline }) => deadline <= now);
+    this.#fail(over, 'timeout');
+    this.#waiting = [...this.#waiting, ...reads.slice(over.length)].sort((a, b) => a.deadline - b.deadline);
   }
 
   #take(ticket: Ticket): PendingRead[] {

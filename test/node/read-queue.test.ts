@@ -19,3 +19,20 @@ test('a read whose question was refused does not end the wait of a younger one',
   queue.answered({ ticket: 2, index: 7 });
   expect(await Promise.all([old, young])).toEqual([7, 7]);
 });
+
+test('a read past its deadline is not asked again with younger ones', async () => {
+  const clock = new SimulatedClock();
+  let tickets = 0;
+  const queue = new ReadQueue(clock, LIMIT_MS, () => ++tickets);
+  const reads: Promise<unknown>[] = [];
+  for (let round = 0; round < 3; round++) {
+    reads.push(queue.ask().catch((error: unknown) => error));
+    queue.putQuestion();
+    clock.advance(0.6 * LIMIT_MS);
+    queue.expire();
+    queue.answered({ ticket: tickets, index: undefined });
+  }
+  queue.putQuestion();
+  queue.answered({ ticket: tickets, index: 7 });
+  expect(await Promise.all(reads)).toMatchObject([{ code: 'timeout' }, { code: 'timeout' }, 7]);
+});
