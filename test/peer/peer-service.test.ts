@@ -9,9 +9,15 @@ import {
   encodeSnapshotChunk,
   type PeerHello,
 } from '../../src/codec/index.ts';
-import { SNAPSHOT_STALLED_MS_MAX, SNAPSHOTS_RECEIVED_AT_ONCE_MAX } from '../../src/peer/index.ts';
+import {
+  askState,
+  channelOpener,
+  SNAPSHOT_CHUNK_BYTES_MAX,
+  SNAPSHOT_STALLED_MS_MAX,
+  SNAPSHOTS_RECEIVED_AT_ONCE_MAX,
+} from '../../src/peer/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
-import { CLUSTER_ID, GrpcWorld, heartbeat, Inbox, installSnapshot } from '../support/peer-world.ts';
+import { CLUSTER_ID, GrpcWorld, heartbeat, Inbox, installSnapshot, TestSnapshot } from '../support/peer-world.ts';
 import { RawStream } from '../support/raw-peer.ts';
 import { signal } from '../support/signal.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
@@ -263,5 +269,36 @@ describe('a snapshot', () => {
     go.resolve();
     for (const stream of taken) expect(await stream.end).toMatchObject({ code: Status.ok });
     expect(await whole().end).toMatchObject({ code: Status.ok });
+  });
+});
+
+describe('the state for a member that has lost its own', () => {
+  async function ask(state: TestSnapshot): Promise<AsyncGenerator<Uint8Array>> {
+    const [, own] = await world.serve('2', inbox, { clock, state });
+    return askState(channelOpener(world.clock)(`http://127.0.0.1:${own}`), HELLO, world.clock);
+  }
+
+  async function count(chunks: AsyncIterable<Uint8Array>): Promise<number> {
+    let bytes = 0;
+    for await (const chunk of chunks) bytes += chunk.length;
+    return bytes;
+  }
+
+  test('is given up if that member stops reading', async () => {
+    const state = new TestSnapshot(Number.POSITIVE_INFINITY, SNAPSHOT_CHUNK_BYTES_MAX);
+    const chunks = await ask(state);
+    await chunks.next();
+    await world.until(() => {
+      clock.advance(SNAPSHOT_STALLED_MS_MAX);
+      return state.closed > 0;
+    });
+    await expect(count(chunks)).rejects.toThrow('no progress');
+    expect(state.closed).toBe(1);
+  });
+
+  test('may take long while chunks move', async () => {
+    const state = new TestSnapshot(4);
+    state.onChunk = () => clock.advance(SNAPSHOT_STALLED_MS_MAX - 1);
+    expect(await count(await ask(state))).toBe(4 * state.chunkBytes);
   });
 });
