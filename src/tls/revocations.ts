@@ -8,6 +8,7 @@
 import { X509Certificate } from 'node:crypto';
 import { originOf, type RevocationList } from './revocation-list.ts';
 import { authorityOf } from './shown-chain.ts';
+import { systemAuthorities } from './system-authorities.ts';
 
 /** A certificate with those above it, up to one that signed itself or whose issuer is unknown. */
 export interface ChainedCertificate {
@@ -23,9 +24,9 @@ export class Revocations {
   readonly #lists = new Map<string, RevocationList[]>();
   readonly #trusted: readonly X509Certificate[];
 
-  /** `trusted` has the authorities in PEM form; none if those of the system are used. */
-  constructor(lists: readonly RevocationList[], trusted: readonly string[] = []) {
-    this.#trusted = lists.length === 0 ? [] : trusted.map((pem) => new X509Certificate(pem));
+  /** `trusted` has the authorities in PEM form; undefined if those of the system are used. */
+  constructor(lists: readonly RevocationList[], trusted?: readonly string[]) {
+    this.#trusted = lists.length === 0 ? [] : (trusted?.map((pem) => new X509Certificate(pem)) ?? systemAuthorities());
     for (const list of lists) this.#lists.set(list.issuer, [...(this.#lists.get(list.issuer) ?? []), list]);
   }
 
@@ -45,8 +46,10 @@ export class Revocations {
     try {
       const chain = chainOf(certificate);
       const authority = authorityOf(chain, this.#trusted, wallMs);
-      if (authority !== undefined) chain.push({ raw: authority.raw });
-      else if (this.#trusted.length > 0) return 'its chain has a certificate that is out of date, or not part of it';
+      if (authority === undefined) {
+        return 'its chain has a certificate that is out of date, or not part of it, or no trusted CA file has its authority';
+      }
+      chain.push({ raw: authority.raw });
       return this.#problem(chain, needsCurrent ? wallMs : Number.NEGATIVE_INFINITY);
     } catch (error) {
       // The certificate is foreign data. One that cannot be read cannot be looked up.

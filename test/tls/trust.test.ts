@@ -1,9 +1,11 @@
 /** Which certificates are accepted, by the trusted authorities and their revocation lists. */
 
+import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import forge from 'node-forge';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Authority, Issued } from '../../cluster/certificates/index.ts';
+import { RealClock } from '../../src/node/real-clock.ts';
 import { Credentials, type FlagFile, LOOK_MS } from '../../src/tls/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
@@ -134,6 +136,29 @@ describe('a revocation list', () => {
       expect(await isLetIn(port, hiding)).toBe(false);
       expect(await isLetIn(port, { ...good, cert: good.cert + other.cert })).toBe(true);
     }
+  });
+
+  test('is not escaped either where the authorities of the system are trusted', async () => {
+    vi.stubEnv('NODE_EXTRA_CA_CERTS', files().write('ca', root.cert).path);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const credentials = new Credentials({
+      purpose: 'test',
+      files: { revoked: files().write('crl', root.revoke([issuer.cert])) },
+      protocol: PROTOCOL,
+      clock: new RealClock(),
+      logger: new MemoryLogger(),
+    });
+    const problem = (own: string, above: string): string | undefined =>
+      credentials.revocation({
+        raw: new X509Certificate(own).raw,
+        issuerCertificate: { raw: new X509Certificate(above).raw },
+      });
+    const decoy = forge.pki.certificateFromPem(issuer.cert);
+    decoy.serialNumber = '01';
+    decoy.sign(forge.pki.privateKeyFromPem(client.key), forge.md.sha256.create());
+    expect(problem(client.cert, issuer.cert)).toMatch(/is revoked$/);
+    expect(problem(client.cert, forge.pki.certificateToPem(decoy))).toMatch(/^its chain/);
+    expect(problem((await root.issue({ commonName: 'good' })).cert, root.cert)).toBeUndefined();
   });
 
   test('causes warnings from a day before its date, and has a metric', async () => {
