@@ -12,6 +12,7 @@
 
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { encodingOf } from '../base/index.ts';
+import { readDer } from './der.ts';
 
 interface Block {
   /** 'CERTIFICATE', or DER if the file is not PEM. */
@@ -70,15 +71,38 @@ export function pemOf(label: string, der: Buffer): string {
   return `-----BEGIN ${label}-----\n${lines.join('\n')}\n-----END ${label}-----\n`;
 }
 
-/** The blocks whose label is one of `wanted`, or the whole file if it is not PEM. */
+/** The blocks whose label is one of `wanted`, or all parts of a file that is not PEM. */
 function blocksIn(file: Buffer, what: string, wanted: RegExp): [Block, ...Block[]] {
   const all = pemBlocks(new TextDecoder(encodingOf(file)).decode(file));
   const isBare = all.length === 0 && file[0] === DER_SEQUENCE;
   const [first, ...others] = isBare
-    ? [{ label: DER, der: file, isEncrypted: false }]
+    ? derParts(file).map((der) => ({ label: DER, der, isEncrypted: false }))
     : all.filter(({ label }) => wanted.test(label));
   if (first === undefined) throw new Error(`has no ${what}: ${contentOf(file, all)}`);
   return [first, ...others];
+}
+
+/** DER files may be joined like PEM files, also with line ends between them. */
+function derParts(file: Buffer): Buffer[] {
+  const parts: Buffer[] = [];
+  for (let rest = file; rest[0] === DER_SEQUENCE; ) {
+    let end = firstValueBytes(rest);
+    parts.push(rest.subarray(0, end));
+    while (rest[end] === 0x0a || rest[end] === 0x0d) end++;
+    rest = rest.subarray(end);
+  }
+  return parts;
+}
+
+function firstValueBytes(der: Buffer): number {
+  try {
+    const [first] = readDer(der);
+    const content = first?.content ?? der;
+    return content.byteOffset + content.length - der.byteOffset;
+  } catch {
+    // The reader of this part says what is wrong with it.
+    return der.length;
+  }
 }
 
 function pemBlocks(text: string): Block[] {

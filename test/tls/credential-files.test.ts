@@ -6,7 +6,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import type { Issued } from '../../cluster/certificates/index.ts';
-import { type CredentialFiles, type FlagFile, privateKeyIn, publicKeyIn, readCredential } from '../../src/tls/index.ts';
+import {
+  type CredentialFiles,
+  type FlagFile,
+  privateKeyIn,
+  publicKeyIn,
+  readCredential,
+  readRevoked,
+} from '../../src/tls/index.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { authority, HOSTS } from '../support/tls-world.ts';
 import { hasTools } from '../support/tools.ts';
@@ -50,6 +57,16 @@ test.each<[string, (text: string) => string | Buffer]>([
   const serial = (pem: string | undefined): string => new X509Certificate(pem ?? '').serialNumber;
   expect([serial(read.cert), serial(read.ca?.[0])]).toEqual([serial(cert), serial(cert)]);
   expect(createPrivateKey(read.key ?? '').equals(createPrivateKey(key))).toBe(true);
+});
+
+test.each(['', '\n'])('all of several DER files that were joined are read, with %j behind each', async (end) => {
+  const ca = await authority();
+  const joined = (...pems: string[]): Buffer => Buffer.concat(pems.flatMap((pem) => [bareOf(pem), Buffer.from(end)]));
+  const revoked = joined(ca.revoke([]), ca.revoke([issued.cert]));
+  await withFiles({ revoked, authorities: joined(ca.cert, issued.cert) }, (files) => {
+    expect(readRevoked(files).map(({ serials }) => serials.size)).toEqual([0, 1]);
+    expect(readCredential(files).ca).toHaveLength(2);
+  });
 });
 
 test.each(['pkcs1', 'sec1'] as const)('a key of the older form %s is read, in PEM and in DER', (type) => {
