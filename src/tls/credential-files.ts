@@ -32,6 +32,9 @@ export class CredentialError extends Error {
   override readonly name = 'CredentialError';
 }
 
+/** The system has not given the content of a file. It may do so later, although the file stays the same. */
+export class UnreadFileError extends CredentialError {}
+
 export interface Credential {
   /** PEM, as Node's TLS options take it. */
   readonly cert?: string;
@@ -98,7 +101,7 @@ function read<T>({ flag, path }: FlagFile, parse: (file: Buffer) => T): T {
   try {
     file = readFileSync(path);
   } catch (error) {
-    throw new CredentialError(`--${flag} ${path} cannot be read: ${messageOf(error)}`, { cause: error });
+    throw new UnreadFileError(`--${flag} ${path} cannot be read: ${messageOf(error)}`, { cause: error });
   }
   try {
     return parse(file);

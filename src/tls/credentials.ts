@@ -19,6 +19,7 @@ import {
   readCredential,
   readRevoked,
   stateOf,
+  UnreadFileError,
 } from './credential-files.ts';
 import { type ChainedCertificate, Revocations } from './revocations.ts';
 
@@ -64,6 +65,8 @@ export class Credentials {
   #current: CurrentCredentials;
   /** The state of the files when they were last read, valid or not. */
   #state: string;
+  /** A file could not be read in that state, and is tried again. */
+  #isUnread = false;
   #lookedAt: number;
   #remindedAt = Number.NEGATIVE_INFINITY;
 
@@ -91,12 +94,16 @@ export class Credentials {
     const { files, logger, purpose } = this.#options;
     // Taken before the files are read, so a write in between is noticed the next time.
     const state = stateOf(files);
-    if (state === this.#state) return;
+    const isSame = state === this.#state;
+    if (isSame && !this.#isUnread) return;
+    this.#isUnread = false;
     this.#state = state;
     try {
       this.#current = this.#load();
       this.#tell('reloaded TLS credentials');
     } catch (error) {
+      this.#isUnread = error instanceof UnreadFileError;
+      if (isSame && this.#isUnread) return;
       logger.error('the new TLS credentials cannot be used; the old ones stay', { purpose, error });
     }
   }

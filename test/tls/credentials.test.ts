@@ -1,9 +1,10 @@
 /** Files that change under a running port, and files that are no good. */
 
 import { once } from 'node:events';
-import { rmSync, symlinkSync } from 'node:fs';
+import fs, { rmSync, symlinkSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
 import { type CredentialFiles, Credentials, cipherSuite, LOOK_MS } from '../../src/tls/index.ts';
 import type { Method } from '../../src/wire/index.ts';
@@ -83,6 +84,33 @@ test.each(spoiled)('a new file that %s is logged once, and the old certificate s
   await made.issue({ commonName: 'three', hosts: HOSTS });
   clock.advance(LOOK_MS);
   expect((await shakeHands(port.port)).serialNumber).not.toBe(before.serialNumber);
+});
+
+test('a new file is read again if the process had no file descriptor for it', async () => {
+  const clock = new SteppedClock();
+  const made = files();
+  const pair = await made.issue({ commonName: 'one' });
+  const credentials = new Credentials({
+    purpose: 'test',
+    files: pair,
+    protocol: PROTOCOL,
+    clock,
+    logger: SILENT_LOGGER,
+  });
+  const before = credentials.current;
+  await made.issue({ commonName: 'the second one' });
+  const read = vi.spyOn(fs, 'readFileSync').mockImplementationOnce(() => {
+    throw new Error('EMFILE: too many open files');
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    read.mockRestore();
+    syncBuiltinESMExports();
+  });
+  clock.advance(LOOK_MS);
+  expect(credentials.current).toBe(before);
+  clock.advance(LOOK_MS);
+  expect(credentials.current).not.toBe(before);
 });
 
 test('an unreadable directory is logged, too', async () => {
