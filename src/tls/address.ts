@@ -12,6 +12,8 @@ const NAMES_LOOKED_UP_MAX = 20;
 
 /** The reason to refuse the client, or undefined. Takes as long as resolving the names does. */
 export async function addressProblem(socket: TLSSocket): Promise<string | undefined> {
+  // A Unix socket has no address to compare.
+  if (socket.localAddress === undefined && !socket.destroyed) return undefined;
   const certificate = socket.getPeerX509Certificate();
   const address = socket.remoteAddress?.replace(/^::ffff:/, '') ?? '';
   const names = certificate?.subjectAltName?.split(', ') ?? [];

@@ -6,6 +6,7 @@ import { Authority } from '../../cluster/certificates/index.ts';
 import { RealClock } from '../../src/node/real-clock.ts';
 import { askMembers, channelOpener, type OpenChannel } from '../../src/peer/index.ts';
 import { type AllowedNames, addressProblem, Credentials, type RefusedConnection } from '../../src/tls/index.ts';
+import { PortMux } from '../../src/wire/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { CLUSTER_ID, GrpcWorld, heartbeat, Inbox, installSnapshot, TestSnapshot } from '../support/peer-world.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
@@ -176,4 +177,25 @@ test('a member with TLS and one without do not connect', async () => {
   );
   expect(refused).toMatchObject([{ error: 'plain text on a port that speaks TLS' }]);
   await expect(askMembers([url], channelOpener(new RealClock()))).rejects.toThrow('there are no credentials for TLS');
+});
+
+test.each(['peer.sock'])('members connect over the Unix socket %s', async (name) => {
+  const path = join(directory, name);
+  const credentials = await credentialsOf('two');
+  let accepted = 0;
+  const mux = new PortMux({
+    grpc: (socket) => {
+      accepted++;
+      socket.destroy();
+    },
+    http: (socket) => socket.destroy(),
+    tls: { credentials, clock: world.clock, requireCertificate: true, allowed: ANY, objection: addressProblem },
+    onRefused: (one) => refused.push(one),
+  });
+  await mux.listenAt({ path });
+  world.atEnd(() => mux.close());
+  const openChannel = await opener('one');
+  await new Promise((onClosed) => void openChannel(`unixs://${path}`, { onClosed }));
+  expect(refused).toEqual([]);
+  expect(accepted).toBe(1);
 });
