@@ -36,9 +36,10 @@ export type OpenChannel = (url: string, events?: ChannelEvents) => ClientConnect
 export function channelOpener(clock: Clock, tls?: PeerTls, answerBytesMax: number = ANSWER_BYTES_MAX): OpenChannel {
   return (text, events = {}) => {
     const url = new URL(text);
+    const place = placeOf(text, url);
     const isTls = url.protocol === 'https:' || url.protocol === 'unixs:';
     return new ClientConnection({
-      socket: isTls ? secured(url, tls) : connect({ ...placeOf(url), noDelay: true }),
+      socket: isTls ? secured(place, tls) : connect({ ...place, noDelay: true }),
       scheme: isTls ? 'https' : 'http',
       authority: url.host,
       clock,
@@ -50,16 +51,17 @@ export function channelOpener(clock: Clock, tls?: PeerTls, answerBytesMax: numbe
   };
 }
 
-/** A Unix socket's path begins where a URL has its host. */
-function placeOf({ host, hostname, pathname, port, protocol }: URL): { path: string } | { host: string; port: number } {
-  if (protocol.startsWith('unix')) return { path: `${host}${pathname}` };
+type Place = { readonly path: string } | { readonly host: string; readonly port: number };
+
+/** A Unix socket's path begins where a URL has its host. It is taken as written, as the listening side does. */
+function placeOf(text: string, { hostname, port, protocol }: URL): Place {
+  if (protocol.startsWith('unix')) return { path: text.replace(/^unixs?:(?:\/\/)?/i, '') };
   const usual = protocol === 'https:' ? 443 : 80;
   return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? usual : Number(port) };
 }
 
-function secured(url: URL, tls: PeerTls | undefined): Socket {
+function secured(place: Place, tls: PeerTls | undefined): Socket {
   if (tls === undefined) throw new TypeError('there are no credentials for TLS');
-  const place = placeOf(url);
   const socket = connectTls({
     ...place,
     // TLS has no server name for an IP address.

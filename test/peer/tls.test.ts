@@ -179,7 +179,7 @@ test('a member with TLS and one without do not connect', async () => {
   await expect(askMembers([url], channelOpener(new RealClock()))).rejects.toThrow('there are no credentials for TLS');
 });
 
-test.each(['peer.sock'])('members connect over the Unix socket %s', async (name) => {
+test.each(['peer.sock', 'für 2.sock'])('members connect over the Unix socket %s', async (name) => {
   const path = join(directory, name);
   const credentials = await credentialsOf('two');
   let accepted = 0;
