@@ -4,8 +4,9 @@
  * everywhere.
  */
 
+import { X509Certificate } from 'node:crypto';
 import { lookup, reverse } from 'node:dns/promises';
-import type { TLSSocket } from 'node:tls';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
 
 /** Names that are looked up. A certificate is foreign data and may have any number. */
 const NAMES_LOOKED_UP_MAX = 20;
@@ -14,7 +15,9 @@ const NAMES_LOOKED_UP_MAX = 20;
 export async function addressProblem(socket: TLSSocket): Promise<string | undefined> {
   // A Unix socket has no address to compare.
   if (socket.localAddress === undefined && !socket.destroyed) return undefined;
-  const certificate = socket.getPeerX509Certificate();
+  // Node 20 never frees the rest of the chain after getPeerX509Certificate.
+  const raw = (socket.getPeerCertificate() as Partial<PeerCertificate> | null)?.raw;
+  const certificate = raw === undefined ? undefined : new X509Certificate(raw);
   const address = socket.remoteAddress?.replace(/^::ffff:/, '') ?? '';
   const names = certificate?.subjectAltName?.split(', ') ?? [];
   const hosts = names.flatMap((name) => (name.startsWith('DNS:') ? [name.slice('DNS:'.length)] : []));
