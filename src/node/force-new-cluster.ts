@@ -25,7 +25,7 @@ export interface Survivor {
   readonly applied: number;
 }
 
-/** Appends the entry that leaves one voter. Returns what Raft starts from. */
+/** Appends the entry that leaves one voter. Returns what Raft starts from. Rejects if no entry has added the member. */
 export async function aloneFrom(found: Stored, survivor: Survivor, wal: Wal): Promise<Stored> {
   const { entries, hardState, snapshot } = found;
   const last = entries.at(-1) ?? snapshot;
@@ -36,7 +36,13 @@ export async function aloneFrom(found: Stored, survivor: Survivor, wal: Wal): Pr
   if (isAlone) return { ...found, hardState: { ...hardState, commit: last.index } };
   const membership = membershipAt(survivor, entries);
   const known = membership.get(survivor.id);
-  const added = known === undefined ? [] : [{ ...known, isLearner: false }];
+  if (known === undefined) {
+    throw new Error(
+      `--force-new-cluster: member ${self} has never caught up with its cluster, and lacks its data. ` +
+        'Go on with another member, or restore a backup',
+    );
+  }
+  const added = [{ ...known, isLearner: false }];
   const others = new Set([...membership.list().map(({ id }) => id), ...latest.voters.map(memberIdOf)]);
   others.delete(survivor.id);
   const entry: Entry = {

@@ -43,3 +43,15 @@ test('an uncommitted removal of the surviving member is undone', async () => {
   }
   await cluster.end();
 });
+
+test('a member that has not received its own addition refuses to go on alone, and can still join', async () => {
+  const cluster = new MemoryCluster(3);
+  const member = present(cluster.members[0], 'a member');
+  await member.start({ state: 'existing' });
+  await member.kill();
+  await expect(member.start({ state: 'existing', forceNewCluster: true })).rejects.toThrow('never caught up');
+  for (const each of cluster.members) await each.start({ state: each === member ? 'existing' : 'new' });
+  await cluster.until(() => member.node.members().length === 3);
+  expect(cluster.errors).toEqual([]);
+  await cluster.end();
+});
