@@ -39,7 +39,7 @@ export interface RevisionLimits {
   readonly matchedMax: number;
   /** Records that are read from disk, for history or previous pairs: one or two milliseconds. */
   readonly readMax: number;
-  /** Watchers that have to catch up because a snapshot has replaced the store: about a millisecond. */
+  /** Watchers that are moved after a snapshot, or visited for a progress request: about a millisecond. */
   readonly movedMax: number;
 }
 

@@ -14,6 +14,7 @@
  * and the revision never goes back, so bookmarks do not either.
  */
 
+import type { Clock, Timer } from '../base/index.ts';
 import type { Placement } from './placement.ts';
 import { Watcher, type WatcherStream } from './watcher.ts';
 
@@ -36,25 +37,78 @@ export function progress(placement: Placement, watcher: Watcher): void {
   else if (watcher.state !== 'synced') watcher.progressWanted = true;
 }
 
-/** Answers for all watchers of the stream. Returns whether that was possible at once. */
-export function progressAll(placement: Placement, stream: WatcherStream): boolean {
-  if (placement.bookmarksWait) {
-    placement.askedMeanwhile.add(stream);
-    return false;
-  }
-  stream.progressAwaited = true;
-  if (placement.settleProgress(stream)) return true;
-  placement.progressStreams.add(stream);
-  for (const watcher of stream.watchers()) progress(placement, watcher);
-  return false;
+/** A walk over the watchers of a stream. */
+interface Round {
+  readonly left: Iterator<Watcher>;
+  /** Another request has come. Watchers that were visited before it need another round. */
+  isAskedAgain: boolean;
 }
 
-/** Answers the requests that came while bookmarks had to wait. */
-export function answerAsked(placement: Placement): void {
-  const asked = Array.from(placement.askedMeanwhile);
-  placement.askedMeanwhile.clear();
-  for (const each of asked) {
-    if (each instanceof Watcher) progress(placement, each);
-    else progressAll(placement, each);
+/** Requests for all watchers of a stream. There may be very many, so they get their own bookmarks in slices. */
+export class ProgressRequests {
+  readonly #placement: Placement;
+  readonly #clock: Clock;
+  readonly #visitedMax: number;
+  /** In the order of their turns. */
+  readonly #rounds = new Map<WatcherStream, Round>();
+  #nextSlice: Timer | undefined = undefined;
+
+  constructor(placement: Placement, clock: Clock, visitedMax: number) {
+    this.#placement = placement;
+    this.#clock = clock;
+    this.#visitedMax = visitedMax;
+  }
+
+  /** Answers for all watchers of the stream. Returns whether that was possible at once. */
+  progressAll(stream: WatcherStream): boolean {
+    const placement = this.#placement;
+    if (placement.bookmarksWait) {
+      placement.askedMeanwhile.add(stream);
+      return false;
+    }
+    stream.progressAwaited = true;
+    if (placement.settleProgress(stream)) return true;
+    placement.progressStreams.add(stream);
+    const round = this.#rounds.get(stream);
+    if (round === undefined) this.#beginRound(stream);
+    else round.isAskedAgain = true;
+    this.#visitSome();
+    return false;
+  }
+
+  /** Bookmarks need not wait any more. Answers the requests that came meanwhile, and goes on with the rounds. */
+  answerAsked(): void {
+    const asked = Array.from(this.#placement.askedMeanwhile);
+    this.#placement.askedMeanwhile.clear();
+    for (const each of asked) {
+      if (each instanceof Watcher) progress(this.#placement, each);
+      else this.progressAll(each);
+    }
+    this.#visitSome();
+  }
+
+  #beginRound(stream: WatcherStream): void {
+    this.#rounds.set(stream, { left: stream.watchers()[Symbol.iterator](), isAskedAgain: false });
+  }
+
+  #visitSome(): void {
+    if (this.#nextSlice !== undefined || this.#placement.bookmarksWait) return;
+    let room = this.#visitedMax;
+    for (const [stream, round] of this.#rounds) {
+      this.#rounds.delete(stream);
+      // The stream has ended, or has its bookmark for all.
+      if (!stream.progressAwaited) continue;
+      for (let next = round.left.next(); next.done !== true; next = round.left.next()) {
+        progress(this.#placement, next.value);
+        if (--room > 0) continue;
+        this.#rounds.set(stream, round);
+        this.#nextSlice = this.#clock.after(0, () => {
+          this.#nextSlice = undefined;
+          this.#visitSome();
+        });
+        return;
+      }
+      if (round.isAskedAgain) this.#beginRound(stream);
+    }
   }
 }

@@ -28,7 +28,7 @@ import { SyncLoop, VictimLoop } from './loops.ts';
 import { moveVictims } from './move-victims.ts';
 import { Telling } from './notify.ts';
 import { Placement } from './placement.ts';
-import { answerAsked, progress, progressAll } from './progress.ts';
+import { ProgressRequests, progress } from './progress.ts';
 import { StreamsByReader } from './streams-by-reader.ts';
 import { Syncing } from './sync-watchers.ts';
 import { WatchStream } from './watch-stream.ts';
@@ -72,6 +72,7 @@ export class WatchableStore implements Watchable {
   readonly #history: History;
   readonly #clock: Clock;
   readonly #placement: Placement;
+  readonly #requests: ProgressRequests;
   readonly #syncing: Syncing;
   readonly #syncLoop: SyncLoop;
   readonly #victimLoop: VictimLoop;
@@ -89,6 +90,7 @@ export class WatchableStore implements Watchable {
     this.#failpoints = failpoints;
     this.#limits = limits;
     this.#placement = new Placement(clock, history.currentRevision);
+    this.#requests = new ProgressRequests(this.#placement, clock, limits.movedMax);
     this.#syncing = new Syncing(this.#placement, history, clock, limits.readMax);
     this.#syncLoop = new SyncLoop(clock, {
       pass: () => this.syncWatchers() > 0,
@@ -210,7 +212,7 @@ export class WatchableStore implements Watchable {
 
   #settled(): void {
     // Before the requests that were waiting already, so that one bookmark answers both.
-    answerAsked(this.#placement);
+    this.#requests.answerAsked();
     this.#told();
   }
 
@@ -252,7 +254,7 @@ export class WatchableStore implements Watchable {
 
   progressAll(stream: WatcherStream): boolean {
     this.#failpoints?.hit('beforeProgressIfSync');
-    return progressAll(this.#placement, stream);
+    return this.#requests.progressAll(stream);
   }
 
   roomIn(_stream: WatcherStream): void {

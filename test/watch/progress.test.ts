@@ -1,0 +1,54 @@
+/** The work that a progress request causes on a stream with many watchers. */
+
+import { expect, test } from 'vitest';
+import { PLAIN, WatchableStore, watchIdOf } from '../../src/watch/index.ts';
+import { REVISION_LIMITS } from '../../src/watch/limits.ts';
+import { FakeHistory } from './fake-history.ts';
+import { FiniteClock } from './finite-clock.ts';
+
+const SLICE = 10;
+const IDS = Array.from({ length: 45 }, (_, at) => at + 1);
+
+/** A turn takes a millisecond. */
+function streamOf(startOf: (id: number) => number) {
+  const [history, clock] = [new FakeHistory(), new FiniteClock(1)];
+  const store = new WatchableStore(history, clock, { limits: { ...REVISION_LIMITS, toldMax: 5, movedMax: SLICE } });
+  const stream = store.newWatchStream({ peer: '', user: '', readable() {} });
+  for (const id of IDS)
+    stream.watch({ id, range: { key: 'k', end: undefined }, startRev: startOf(id), options: PLAIN });
+  /** The revision of the last bookmark, by watch id. */
+  const marks = new Map<number, number>();
+  /** Returns how many bookmarks were queued. */
+  const read = (): number => {
+    let count = 0;
+    for (let response = stream.take(); response !== undefined; response = stream.take()) {
+      if (response.kind !== 'bookmark') continue;
+      marks.set(watchIdOf(response.watchers[0]), response.revision);
+      count++;
+    }
+    return count;
+  };
+  const put = (key: string): boolean => store.notify(store.rev() + 1, history.apply([{ type: 'put', key, value: '' }]));
+  return { clock, stream, marks, read, put };
+}
+
+test.each(['k', 'other'])('watchers get their own bookmarks in slices, and again after a put of %s', (key) => {
+  const { clock, stream, marks, read, put } = streamOf((id) => (id === 1 ? 1 : 0));
+  stream.requestProgressAll();
+  expect(read()).toBeLessThanOrEqual(SLICE);
+  put(key);
+  stream.requestProgressAll();
+  for (let turn = 0; turn < 30; turn++) {
+    expect(read()).toBeLessThanOrEqual(SLICE);
+    clock.advance(1);
+  }
+  expect([...marks]).toEqual(IDS.slice(1).map((id) => [id, 2]));
+});
+
+test('the bookmark for all ends those for each', () => {
+  const { clock, stream, marks, read } = streamOf((id) => (id === 1 ? 1 : 0));
+  stream.requestProgressAll();
+  stream.cancel(1);
+  clock.advance(30);
+  expect([read(), marks.get(-1)]).toEqual([SLICE, 1]);
+});
