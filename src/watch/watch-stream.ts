@@ -11,6 +11,7 @@
 import { assert, type KeyRange } from '../base/index.ts';
 import { Channel } from './channel.ts';
 import type { EventList } from './event-list.ts';
+import { FutureStarts } from './future-starts.ts';
 import { CHANNEL_BYTES_MAX, CHANNEL_RESPONSES_LOW } from './limits.ts';
 import { LinkedList } from './linked-list.ts';
 import type { SharedEvent } from './shared-event.ts';
@@ -57,8 +58,8 @@ export class WatchStream implements WatcherStream {
   unsentBytes = 0;
   behind = 0;
   progressAwaited = false;
-  /** The watcher with the latest start in the future. */
-  #latest: Watcher | undefined = undefined;
+  /** Created on demand. */
+  #futureStarts: FutureStarts | undefined = undefined;
 
   constructor(watchable: Watchable, reader: WatchReader) {
     this.#watchable = watchable;
@@ -86,6 +87,7 @@ export class WatchStream implements WatcherStream {
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return false;
     this.#watchers.delete(watcher);
+    if (watcher.minRev > this.rev() + 1) this.#futureStarts?.delete(watcher.minRev);
     this.#dropped(this.#channel.drop(watcher));
     this.#watchable.cancel(watcher);
     this.#offerRoom();
@@ -163,17 +165,14 @@ export class WatchStream implements WatcherStream {
   }
 
   startsLater(watcher: Watcher): void {
-    if (this.#latest === undefined || watcher.minRev > this.#latest.minRev) this.#latest = watcher;
+    this.#futureStarts ??= new FutureStarts();
+    this.#futureStarts.reach(this.rev() + 1);
+    this.#futureStarts.add(watcher.minRev);
   }
 
-  /** The watchers are searched only if the latest was cancelled before its start. */
   anyStartsAfter(revision: number): boolean {
-    const latest = this.#latest;
-    if (latest === undefined || latest.minRev <= revision) return false;
-    if (latest.state !== 'gone') return true;
-    this.#latest = undefined;
-    for (const watcher of this.#watchers) this.startsLater(watcher);
-    return this.anyStartsAfter(revision);
+    this.#futureStarts?.reach(revision);
+    return this.#futureStarts?.isEmpty === false;
   }
 
   // ---- WatcherStream ----

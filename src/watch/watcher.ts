@@ -67,7 +67,7 @@ export interface WatcherStream {
   queuedBytesOf(watcher: Watcher): number;
   /** Notes that the watcher was created with a start in the future. */
   startsLater(watcher: Watcher): void;
-  /** Whether a watcher starts after `revision`. */
+  /** Whether a watcher starts after `revision`, the next one of the store. */
   anyStartsAfter(revision: number): boolean;
   /**
    * Queues a response with events. Returns false if there is no room. A closed stream accepts everything and sends

@@ -1,8 +1,9 @@
 /** The work that a progress request causes on a stream with many watchers. */
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { PLAIN, WatchableStore, watchIdOf } from '../../src/watch/index.ts';
 import { REVISION_LIMITS } from '../../src/watch/limits.ts';
+import { WatchersById } from '../../src/watch/watchers-by-id.ts';
 import { FakeHistory } from './fake-history.ts';
 import { FiniteClock } from './finite-clock.ts';
 
@@ -51,4 +52,17 @@ test('the bookmark for all ends those for each', () => {
   stream.cancel(1);
   clock.advance(30);
   expect([read(), marks.get(-1)]).toEqual([SLICE, 1]);
+});
+
+test('cancelling the watcher that starts last does not walk the others', () => {
+  const { stream, marks, read, put } = streamOf((id) => 3 + (id >> 1));
+  stream.requestProgressAll();
+  using walks = vi.spyOn(WatchersById.prototype, Symbol.iterator);
+  for (const id of IDS.slice(2).toReversed()) stream.cancel(id);
+  expect(walks.mock.calls.length).toBe(0);
+  // Watcher 2 starts at revision 4.
+  put('other');
+  expect(read()).toBe(0);
+  put('other');
+  expect([read(), marks.get(-1)]).toEqual([1, 3]);
 });
