@@ -149,6 +149,19 @@ test('a holder that locks again gets the same key', async () => {
   expect([heldBy(held), heldBy(again)]).toEqual(['n/1', 'n/1']);
 });
 
+test.each([
+  ['Lock', (lease: number) => lock('n', lease)],
+  ['Campaign', (lease: number) => campaign('n', lease, 'v')],
+])('a second %s that fails leaves the holder its place, and takes a waiting one out', async (_, enter) => {
+  for (const lease of [1, 2]) enter(lease);
+  await settle();
+  member.readIndex = () => Promise.reject(new RequestError('timeout'));
+  const again = [enter(1), enter(2)];
+  await settle();
+  expect(again.map(({ error }) => error)).not.toContain(undefined);
+  expect(await keys()).toEqual(['n/1']);
+});
+
 test('when the lease of the holder goes, the next one holds the lock', async () => {
   lock('n', 1);
   await settle();

@@ -53,8 +53,7 @@ class ElectionService {
         leader: { name: name ?? EMPTY_BYTES, key: bytesOf(key), rev: createRevision, lease: session },
       });
     } catch (error) {
-      // The caller has gone, so nobody would resign for this candidate: it leaves the line.
-      if (!(error instanceof RequestError && error.code === 'sessionExpired')) await line.leave(place);
+      await line.giveUp(place, error);
       throw error;
     }
   }

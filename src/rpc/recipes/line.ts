@@ -47,6 +47,8 @@ export interface Entered extends Place {
   readonly revision: number;
   /** The pair that the lease already had in the line. */
   readonly found: Pair | undefined;
+  /** That pair was the head: an earlier call holds the lock, or leads. */
+  readonly wasHead: boolean;
 }
 
 export class Line {
@@ -74,15 +76,17 @@ export class Line {
   async enter(lease: bigint, value: Bytes): Promise<Entered> {
     const given = lease === 0n ? await this.#services.grant(SESSION_SECONDS) : lease;
     const key = `${this.#prefix}${given.toString(16)}`;
-    const { succeeded, revision, found } = await this.#services.ifCreatedAt(
+    const { succeeded, revision, pairs } = await this.#services.ifCreatedAt(
       key,
       0,
       { request_put: { key: bytesOf(key), value, lease: given } },
       { request_range: { key: bytesOf(key) } },
+      { request_range: byCreation(this.#prefix, this.#end, 'ASCEND') },
     );
-    if (succeeded) return { key, createRevision: revision, lease: given, revision, found: undefined };
+    if (succeeded) return { key, createRevision: revision, lease: given, revision, found: undefined, wasHead: false };
+    const [found, head] = pairs;
     const { createRevision } = present(found, 'the pair that is in the way');
-    return { key, createRevision, lease: given, revision, found };
+    return { key, createRevision, lease: given, revision, found, wasHead: head?.createRevision === createRevision };
   }
 
   /**
@@ -145,12 +149,19 @@ export class Line {
     return (await services.ifCreatedAt(key, createRevision, gone)).revision;
   }
 
+  /** The call has failed, so nobody would delete its place. A head stays: an earlier call's client relies on it. */
+  async giveUp(place: Entered, error: unknown): Promise<void> {
+    const isGone = error instanceof RequestError && error.code === 'sessionExpired';
+    if (!isGone && !place.wasHead) await this.leave(place);
+  }
+
   /** Whether the place still exists, and its predecessor. */
   async #look({ key, createRevision }: Place): Promise<{ revision: number; before: Key | undefined }> {
-    const { succeeded, revision, found } = await this.#services.ifCreatedAt(key, createRevision, {
+    const { succeeded, revision, pairs } = await this.#services.ifCreatedAt(key, createRevision, {
       request_range: byCreation(this.#prefix, this.#end, 'DESCEND', { max_create_revision: createRevision - 1 }),
     });
     if (!succeeded) throw new RequestError('sessionExpired');
+    const [found] = pairs;
     return { revision, before: found === undefined ? undefined : keyOf(found.message.key ?? EMPTY_BYTES) };
   }
 }

@@ -3,7 +3,7 @@
  * held, compare that this key exists in the same transaction.
  */
 
-import { type Bytes, bytesOf, EMPTY_BYTES, keyOf, RequestError } from '../../base/index.ts';
+import { type Bytes, bytesOf, EMPTY_BYTES, keyOf } from '../../base/index.ts';
 import { v3lockpb as pb } from '../../gen/etcd.js';
 import type { Member } from '../../node/index.ts';
 import type { CallContext, Message, Method } from '../../wire/index.ts';
@@ -30,8 +30,7 @@ async function lock(member: Member, options: RecipeOptions, request: Bytes, call
       key: bytesOf(place.key),
     });
   } catch (error) {
-    // The caller has gone, so nobody would unlock: the key is deleted.
-    if (!(error instanceof RequestError && error.code === 'sessionExpired')) await line.leave(place);
+    await line.giveUp(place, error);
     throw error;
   }
 }

@@ -18,11 +18,11 @@ export interface Pair {
   readonly message: mvccpb.IKeyValue;
 }
 
-/** The result of a transaction: whether its compare held, the store's revision, and the first pair of its range. */
+/** The result of a transaction: whether its compare held, the store's revision, and the first pair of each range. */
 export interface TxnAnswer {
   readonly succeeded: boolean;
   readonly revision: number;
-  readonly found: Pair | undefined;
+  readonly pairs: readonly (Pair | undefined)[];
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -40,18 +40,17 @@ export class Neighbours {
    * Runs `then` if `key` was created at `createRevision` (0: does not exist), otherwise `otherwise`. Rejects as KV.Txn
    * does.
    */
-  async ifCreatedAt(key: Key, createRevision: number, then: Fields, otherwise?: Fields): Promise<TxnAnswer> {
+  async ifCreatedAt(key: Key, createRevision: number, then: Fields, ...otherwise: Fields[]): Promise<TxnAnswer> {
     const request = encodeMessage(pb.TxnRequest, {
       compare: [{ result: 'EQUAL', target: 'CREATE', key: bytesOf(key), create_revision: createRevision }],
       success: [then],
-      failure: otherwise === undefined ? [] : [otherwise],
+      failure: otherwise,
     });
     const answer = decodeMessage(pb.TxnResponse, await this.#unary('/etcdserverpb.KV/Txn', request));
-    const [response] = answer.responses ?? [];
     return {
       succeeded: answer.succeeded === true,
       revision: numberOf(answer.header?.revision),
-      found: pairOf(response?.response_range),
+      pairs: (answer.responses ?? []).map((response) => pairOf(response.response_range)),
     };
   }
 
