@@ -120,6 +120,8 @@ export class KeepAliveStream {
   #firstRefused(ids: readonly bigint[]): number | undefined {
     const { auth, leases } = this.#member;
     if (!auth.enabled) return undefined;
+    // A keepalive is a use of a simple token, as in etcd. Looking the token up renews it.
+    this.#callers.userOf(this.#call);
     const user = (this.#user ??= this.#callers.of(this.#call).username);
     if (user === '') throw new RequestError('userEmpty');
     const refused = ids.findIndex((id) => !auth.allowsKeys(user, 'write', leases.keysOf(id)));

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type Clock, present, RequestError, Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { OrderedKeys } from '../../src/lease/index.ts';
@@ -204,6 +204,17 @@ function withPeople(token: string | undefined) {
   });
   return it;
 }
+
+test('every round of keepalives renews the token, and the stream outlives it', async () => {
+  const { member, stream, settle } = withPeople(tokenOf('bob'));
+  stream.ask(7);
+  await settle();
+  const renew = vi.spyOn(member.identification.tokens, 'userOf').mockReturnValue(undefined);
+  stream.ask(7);
+  await settle();
+  expect(renew).toHaveBeenCalledWith(tokenOf('bob'));
+  expect(stream.answers).toEqual(['7: 60', '7: 60']);
+});
 
 test('keeping a lease alive needs write permission for its keys; earlier keepalives are still answered', async () => {
   const bob = withPeople(tokenOf('bob'));
