@@ -85,5 +85,7 @@ function checkedUrls(urls: readonly string[] | null | undefined): readonly strin
 function isPeerUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, port, pathname, search } = new URL(text);
-  return SCHEMES.has(protocol) && port !== '' && pathname.length <= 1 && search === '';
+  // URL drops the default port of a scheme.
+  const hasPort = port !== '' || /:(?:80|443)\/?$/.test(text);
+  return SCHEMES.has(protocol) && hasPort && pathname.length <= 1 && search === '';
 }
