@@ -6,7 +6,15 @@
  *     etcd-2026-12-18T20-02-11.004.log.gz      removed when there are too many, or when it is too old
  */
 
-import { createReadStream, createWriteStream, readdirSync, renameSync, statSync, unlinkSync } from 'node:fs';
+import {
+  createReadStream,
+  createWriteStream,
+  existsSync,
+  readdirSync,
+  renameSync,
+  statSync,
+  unlinkSync,
+} from 'node:fs';
 import { rename, unlink } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -53,9 +61,15 @@ export class LogFile {
     const isFull = this.#bytes > 0 && this.#bytes + lineBytes > this.#rotation.bytesMax;
     this.#bytes = (isFull ? 0 : this.#bytes) + lineBytes;
     if (!isFull) return false;
+    // Somebody has moved or removed the file.
+    if (!existsSync(this.#path)) return true;
     const kept = keptName(this.#path, this.#wall(), this.#rotation.isLocalTime);
     renameSync(this.#path, kept);
-    this.#removeOld();
+    try {
+      this.#removeOld();
+    } catch {
+      // The new file is needed anyway. The next rotation tries again.
+    }
     // In the background. If compressing fails, the file stays as it is.
     if (this.#rotation.isCompressed) void compress(kept).catch(() => undefined);
     return true;

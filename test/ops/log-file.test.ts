@@ -1,9 +1,10 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { createLogger, type LogRotation } from '../../src/ops/index.ts';
+import { LogFile } from '../../src/ops/log-file.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 
 const ROTATION: LogRotation = { bytesMax: 1000, daysMax: 0, filesMax: 0, isCompressed: false, isLocalTime: false };
@@ -72,5 +73,21 @@ test('old files can be compressed', async () => {
       return (name.endsWith('.gz') ? gunzipSync(bytes) : bytes).toString();
     });
     expect(texts.flatMap(linesOf)).toEqual(ALL);
+  });
+});
+
+test('a full file that somebody has removed is followed by a new one', async () => {
+  await withTemporaryDirectory(async (directory) => {
+    const file = new LogFile(join(directory, 'etcd.log'), ROTATION, () => 0);
+    expect([file.makeRoom(600), file.makeRoom(600)]).toEqual([false, true]);
+  });
+});
+
+test('an old file that cannot be removed does not stop the rotation', async () => {
+  await withTemporaryDirectory(async (directory) => {
+    mkdirSync(join(directory, 'etcd-2020-01-01T00-00-00.000.log'));
+    const names = await logged(directory, { filesMax: 1 });
+    expect(names).toHaveLength(3);
+    expect(names).toContain('etcd.log');
   });
 });
