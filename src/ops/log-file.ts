@@ -79,8 +79,9 @@ export class LogFile {
     const { daysMax, filesMax } = this.#rotation;
     const extension = extname(this.#path);
     const start = `${basename(this.#path, extension)}-`;
+    const ends = new Set<string | undefined>([extension, `${extension}.gz`, `${extension}.tmp`]);
     const kept = readdirSync(dirname(this.#path))
-      .filter((name) => name.startsWith(start) && KEPT.test(name.slice(start.length)))
+      .filter((name) => name.startsWith(start) && ends.has(KEPT.exec(name.slice(start.length))?.[1]))
       .sort()
       .toReversed();
     const oldest = keptName(this.#path, this.#wall() - daysMax * DAY_MS, this.#rotation.isLocalTime);
@@ -92,8 +93,8 @@ export class LogFile {
   }
 }
 
-/** The suffix of the names of kept files. */
-const KEPT = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}(?:\.\w+)*$/;
+/** The time in the name of a kept file, and what follows it. */
+const KEPT = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}(.*)$/;
 
 async function compress(path: string): Promise<void> {
   const partial = `${path}.tmp`;

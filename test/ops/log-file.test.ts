@@ -91,3 +91,11 @@ test('an old file that cannot be removed does not stop the rotation', async () =
     expect(names).toContain('etcd.log');
   });
 });
+
+test('old files of a log with another extension stay', async () => {
+  await withTemporaryDirectory(async (directory) => {
+    const [other, own] = ['etcd-2020-01-01T00-00-00.000.n2', 'etcd-2020-01-01T00-00-00.000.log.gz'];
+    for (const name of [other, own]) writeFileSync(join(directory, name), '');
+    expect((await logged(directory, { filesMax: 1 })).filter((name) => name.includes('2020'))).toEqual([other]);
+  });
+});
