@@ -236,6 +236,20 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await close(page);
   });
 
+  test('an edit stays when somebody deletes its key', async () => {
+    await members.client.put('/gone', 'old');
+    const page = await chromium.open(`${members.url(0)}#/keys?key=/gone`);
+    await page.getByRole('button', { name: 'Edit' }).click();
+    await page.getByRole('textbox', { name: 'Value' }).fill('much work');
+    await members.client.del('/gone');
+    await page.getByText('Changed at revision').waitFor({ state: 'detached' });
+    expect(await page.getByRole('textbox', { name: 'Value' }).count()).toBe(1);
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByRole('button', { name: 'Save mine over it' }).click();
+    await page.getByRole('tabpanel', { name: 'Value' }).getByText('much work').waitFor();
+    await close(page);
+  });
+
   test('a killed leader is shown within two seconds', async () => {
     const killed = await members.leader();
     const page = await chromium.open(members.url((killed + 1) % 3));

@@ -18,7 +18,7 @@ import { count } from '../../text/numbers.ts';
 import { DeleteKey } from './delete-key.tsx';
 import { Editor } from './editor.tsx';
 import { History } from './history.tsx';
-import { editOf } from './unsaved.ts';
+import { type Edit, editOf } from './unsaved.ts';
 
 interface KeyPaneProps {
   readonly name: Key;
@@ -28,6 +28,11 @@ interface KeyPaneProps {
 export function KeyPane({ name, isReadOnly }: KeyPaneProps) {
   const polled = usePoll(2000, async (signal) => ({ pair: await read(name, 0, signal) }));
   const { data, error } = polled.value;
+  /** What the edit began with. The editor stays, whatever others do to the key. */
+  const edited = useSignal<Pick<Edit, 'pair' | 'text'> | undefined>(editOf(name));
+  const saved = (pair: Pair | undefined): void => {
+    polled.value = { data: { pair }, error: undefined };
+  };
   const command = commandFor('get', name);
   return (
     <>
@@ -44,17 +49,31 @@ export function KeyPane({ name, isReadOnly }: KeyPaneProps) {
       </header>
       {error !== undefined && data === undefined && <Failure error={error} />}
       {data === undefined && error === undefined && <Loading />}
-      {data !== undefined && data.pair === undefined && (
+      {data !== undefined && data.pair === undefined && edited.value === undefined && (
         <Empty icon="key" title="There is no such key">
           <p>It was deleted, its lease has ended, or it was never put.</p>
         </Empty>
       )}
-      {data?.pair !== undefined && (
-        <Present
-          pair={data.pair}
-          isReadOnly={isReadOnly}
-          saved={(pair) => (polled.value = { data: { pair }, error: undefined })}
-        />
+      {data !== undefined && (data.pair ?? edited.value) !== undefined && (
+        <div class="key-body">
+          {data.pair !== undefined && <Facts pair={data.pair} />}
+          {edited.value !== undefined && (
+            <Editor
+              pair={edited.value.pair}
+              text={edited.value.text}
+              close={() => (edited.value = undefined)}
+              saved={saved}
+            />
+          )}
+          {edited.value === undefined && data.pair !== undefined && (
+            <Present
+              pair={data.pair}
+              isReadOnly={isReadOnly}
+              edit={(pair, text) => (edited.value = { pair, text })}
+              saved={saved}
+            />
+          )}
+        </div>
       )}
     </>
   );
@@ -63,6 +82,7 @@ export function KeyPane({ name, isReadOnly }: KeyPaneProps) {
 interface PresentProps {
   readonly pair: Pair;
   readonly isReadOnly: boolean;
+  readonly edit: (pair: Pair, text: string) => void;
   readonly saved: (pair: Pair | undefined) => void;
 }
 
@@ -71,50 +91,40 @@ const WATCHERS_MAX = 200;
 
 const SIDES = ['Value', 'History'] as const;
 
-function Present({ pair, isReadOnly, saved }: PresentProps) {
+function Present({ pair, isReadOnly, edit, saved }: PresentProps) {
   const side = useSignal<(typeof SIDES)[number]>('Value');
-  const action = useSignal<'edit' | 'delete' | undefined>(editOf(pair.key) === undefined ? undefined : 'edit');
-  const done = (): void => {
-    action.value = undefined;
-  };
+  const isDeleting = useSignal(false);
   const text = asPlainText(pair.value);
   const canEdit = text !== undefined && isEditable(text);
   return (
-    <div class="key-body">
-      <Facts pair={pair} />
-      {action.value === 'edit' && canEdit ? (
-        <Editor pair={pair} text={text} close={done} saved={saved} />
-      ) : (
-        <>
-          <div class="row">
-            <Tabs label="What to show" names={SIDES} current={side.value} choose={(name) => (side.value = name)} />
-            {!isReadOnly && (
-              <div class="actions">
-                <button
-                  type="button"
-                  disabled={!canEdit}
-                  title={
-                    canEdit ? undefined : 'A text field cannot keep all bytes of this value: change it with etcdctl'
-                  }
-                  onClick={() => (action.value = 'edit')}
-                >
-                  Edit
-                </button>
-                <button type="button" class="danger" onClick={() => (action.value = 'delete')}>
-                  Delete
-                </button>
-              </div>
-            )}
+    <>
+      <div class="row">
+        <Tabs label="What to show" names={SIDES} current={side.value} choose={(name) => (side.value = name)} />
+        {!isReadOnly && (
+          <div class="actions">
+            <button
+              type="button"
+              disabled={!canEdit}
+              title={canEdit ? undefined : 'A text field cannot keep all bytes of this value: change it with etcdctl'}
+              onClick={() => canEdit && edit(pair, text)}
+            >
+              Edit
+            </button>
+            <button type="button" class="danger" onClick={() => (isDeleting.value = true)}>
+              Delete
+            </button>
           </div>
-          {side.value === 'Value' ? (
-            <Value value={pair.value} />
-          ) : (
-            <History key={pair.modRevision} newest={pair} isReadOnly={isReadOnly} saved={saved} />
-          )}
-        </>
+        )}
+      </div>
+      {side.value === 'Value' ? (
+        <Value value={pair.value} />
+      ) : (
+        <History key={pair.modRevision} newest={pair} isReadOnly={isReadOnly} saved={saved} />
       )}
-      {action.value === 'delete' && <DeleteKey pair={pair} close={done} deleted={() => saved(undefined)} />}
-    </div>
+      {isDeleting.value && (
+        <DeleteKey pair={pair} close={() => (isDeleting.value = false)} deleted={() => saved(undefined)} />
+      )}
+    </>
   );
 }
 
