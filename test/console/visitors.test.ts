@@ -59,6 +59,12 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByRole('alert').getByText('Your user may not do this').waitFor();
 
+    // The next user does not find the edit of this one.
+    await page.getByRole('button', { name: 'Sign out' }).click();
+    await signIn(page, 'root', ROOT);
+    await page.getByText('Changed at revision').waitFor();
+    expect(await page.getByRole('textbox', { name: 'Value' }).count()).toBe(0);
+
     // The token is nowhere that a reload, or another page, could find it.
     expect(await page.evaluate('JSON.stringify([{ ...localStorage }, { ...sessionStorage }, document.cookie])')).toBe(
       '[{},{},""]',

@@ -1,5 +1,6 @@
 /** Edits that a visitor has left without saving them. They are there again when he comes back to the key. */
 
+import { user } from '../../api/call.ts';
 import type { Pair } from '../../api/keys.ts';
 import type { Key } from '../../text/bytes.ts';
 
@@ -15,6 +16,9 @@ export interface Edit {
 const EDITS_MAX = 50;
 
 const edits = new Map<Key, Edit>();
+
+// Edits are not left to the next user. One whose token has expired keeps them.
+user.subscribe(() => edits.clear());
 
 export const editOf = (key: Key): Edit | undefined => edits.get(key);
 
