@@ -250,6 +250,22 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await close(page);
   });
 
+  test('a watch that ends within history goes on behind its last event', async () => {
+    const page = await chromium.open(members.url(0));
+    const results = [{ created: true }, { events: [{ kv: { key: btoa('/k'), mod_revision: '7' } }] }];
+    const lines = results.map((result) => `${JSON.stringify({ result: { header: { revision: '90' }, ...result } })}\n`);
+    await page.route('**/v3/watch', (route) => route.fulfill({ body: lines.join('') }));
+    await page.goto(`${members.url(0)}#/live?from=5`);
+    await page.getByText('has ended the watch').waitFor();
+    await page.getByRole('link', { name: '/k' }).waitFor();
+    const [request] = await Promise.all([
+      page.waitForRequest('**/v3/watch'),
+      page.getByRole('button', { name: 'Go on' }).click(),
+    ]);
+    expect(request.postDataJSON()).toMatchObject({ create_request: { start_revision: '8' } });
+    await close(page);
+  });
+
   test('a killed leader is shown within two seconds', async () => {
     const killed = await members.leader();
     const page = await chromium.open(members.url((killed + 1) % 3));

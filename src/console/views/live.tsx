@@ -197,7 +197,10 @@ async function follow(watched: Watched, state: StreamState, signal: AbortSignal)
       for (const { type, kv } of answer.events ?? []) {
         waiting.push({ number: number++, isDelete: type === 'DELETE', pair: pairOf(kv) });
       }
-      next.value = Math.max(next.value, Number(answer.header?.revision ?? 0) + 1);
+      // While history is sent, the header is ahead of the events. It only tells where a watch from now begins.
+      const last = answer.events?.at(-1);
+      if (last !== undefined) next.value = Number(last.kv.mod_revision) + 1;
+      else if (next.value === 0) next.value = Number(answer.header?.revision ?? 0) + 1;
       if (waiting.length > EVENTS_MAX) waiting = waiting.slice(-EVENTS_MAX);
     }
     if (!signal.aborted) throw new CallError(0, 'The member has ended the watch. Go on when it is back.');
