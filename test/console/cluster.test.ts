@@ -266,6 +266,22 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await close(page);
   });
 
+  test('when all leases of a page have ended, the last page is shown', async () => {
+    const page = await chromium.open(members.url(0));
+    let total = 51;
+    await page.route('**/api/leases', (route) => {
+      const { offset } = route.request().postDataJSON() as { offset: number };
+      if (offset > 0) total = 1;
+      return route.fulfill({
+        json: { total, leases: offset > 0 ? [] : [{ id: '1', keys: [`/of-${total}`], keyCount: 1 }] },
+      });
+    });
+    await follow(page, 'Leases');
+    await page.getByRole('button', { name: 'Next' }).click();
+    await page.getByRole('link', { name: '/of-1' }).waitFor();
+    await close(page);
+  });
+
   test('a killed leader is shown within two seconds', async () => {
     const killed = await members.leader();
     const page = await chromium.open(members.url((killed + 1) % 3));

@@ -1,6 +1,7 @@
 /** Leases: how long each still lives without a sign of life, and what goes with it. */
 
 import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
 import { call } from '../api/call.ts';
 import { usePoll } from '../api/poll.ts';
 import type { Lease, Leases } from '../api/types.ts';
@@ -21,6 +22,11 @@ export function LeasesView() {
     chosen,
   ]);
   const { data, error } = polled.value;
+  // Leases end, and pages with them.
+  useEffect(() => {
+    if (data === undefined || offset.value < data.total) return;
+    offset.value = Math.max(Math.ceil(data.total / PAGE) - 1, 0) * PAGE;
+  }, [data]);
   return (
     <>
       <div class="head">
