@@ -92,6 +92,7 @@ test('a command for etcdctl says where and who, if it has to', () => {
   expect(etcdctl('get', ['-a'], { origin: 'https://[::1]:2379', user: 'ann' })).toBe(
     "etcdctl --endpoints='https://[::1]:2379' --user=ann get -- -a",
   );
+  expect(etcdctl('get', ['a'], { ...here, user: 'j\u00f6rg' })).toBe("etcdctl --user='j\u00f6rg' get a");
   expect(etcdctl('get', ['a\0'], here)).toBeUndefined();
 });
 

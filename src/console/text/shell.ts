@@ -4,7 +4,7 @@
  *     /jobs/1  ->  /jobs/1        it's  ->  'it'\''s'        \xff  ->  $'\xff'        \0  ->  none
  */
 
-import { asPlainText, type Key, shown } from './bytes.ts';
+import { asPlainText, type Key, shown, typed } from './bytes.ts';
 
 /** Needs no quotes. */
 const PLAIN = /^[\w./:@%+,-][\w./:@%+,=-]*$/;
@@ -33,7 +33,7 @@ export function etcdctl(words: string, names: readonly Key[], { origin, user }: 
   const passed = names.map(argument);
   if (passed.includes(undefined)) return undefined;
   const place = /^http:\/\/(?:127\.0\.0\.1|localhost):2379$/.test(origin) ? '' : ` --endpoints=${argument(origin)}`;
-  const who = user === '' ? '' : ` --user=${argument(user)}`;
+  const who = user === '' ? '' : ` --user=${argument(typed(user))}`;
   // What follows two dashes is no flag.
   const end = names.some((name) => name.startsWith('-')) ? ' --' : '';
   return [`etcdctl${place}${who} ${words}${end}`, ...passed].join(' ');
