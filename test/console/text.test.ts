@@ -6,7 +6,17 @@ import { expect, test } from 'vitest';
 import { quantile, sampleOf } from '../../src/console/api/rates.ts';
 import type { Cluster, Report } from '../../src/console/api/types.ts';
 import { linkTo, routeOf } from '../../src/console/text/address.ts';
-import { asPlainText, brief, hexDump, type Key, keyOf, prefixEnd, shown, typed } from '../../src/console/text/bytes.ts';
+import {
+  asPlainText,
+  beginningOf,
+  brief,
+  hexDump,
+  type Key,
+  keyOf,
+  prefixEnd,
+  shown,
+  typed,
+} from '../../src/console/text/bytes.ts';
 import { draftOf } from '../../src/console/text/draft.ts';
 import { laidOut } from '../../src/console/text/json.ts';
 import { isEditable, withEndsOf } from '../../src/console/text/line-ends.ts';
@@ -94,6 +104,11 @@ test('a command for etcdctl says where and who, if it has to', () => {
   );
   expect(etcdctl('get', ['a'], { ...here, user: 'j\u00f6rg' })).toBe("etcdctl --user='j\u00f6rg' get a");
   expect(etcdctl('get', ['a\0'], here)).toBeUndefined();
+});
+
+test('the beginning of a text ends with a whole character', () => {
+  const text = typed('a\u{1f600}b');
+  expect([1, 2, 4, 5].map((max) => shown(beginningOf(text, max)))).toEqual(['a', 'a', 'a', 'a\u{1f600}']);
 });
 
 test('the end of a prefix', () => {

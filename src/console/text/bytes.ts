@@ -69,6 +69,12 @@ export function brief(key: Key): string {
   return text.length > BRIEF_MAX ? `${text.slice(0, BRIEF_MAX - BRIEF_END)}…${text.slice(-BRIEF_END)}` : text;
 }
 
+/** At most `bytesMax` bytes. No character of UTF-8 is cut in two: the rest would not count as text. */
+export function beginningOf(bytes: Key, bytesMax: number): Key {
+  const beginning = bytes.slice(0, bytesMax);
+  return /[\x80-\xbf]/.test(bytes.charAt(bytesMax)) ? beginning.replace(/[\xc2-\xf4][\x80-\xbf]{0,2}$/, '') : beginning;
+}
+
 /** Sixteen bytes a line: place, bytes, and the letters among them. */
 export function hexDump(bytes: Key): string {
   const lines: string[] = [];

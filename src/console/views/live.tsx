@@ -15,14 +15,14 @@ import { Banner, Empty } from '../parts/notice.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { go, route } from '../route.ts';
 import { linkTo } from '../text/address.ts';
-import { brief, type Key, shown, typed } from '../text/bytes.ts';
+import { beginningOf, brief, type Key, shown, typed } from '../text/bytes.ts';
 import { count } from '../text/numbers.ts';
 
 /** Rows; older ones make way. */
 const EVENTS_MAX = 200;
 /** How often the page is drawn anew while events come. */
 const DRAWN_EVERY_MS = 150;
-const VALUE_CHARACTERS_MAX = 300;
+const VALUE_BYTES_MAX = 300;
 
 interface WatchAnswer {
   readonly header?: Header;
@@ -245,7 +245,7 @@ const COLUMNS: readonly Column<Change>[] = [
     name: 'Value',
     isWide: true,
     cell: ({ pair: { value } }) =>
-      value !== '' && <span class="mono soft one-line">{shown(value.slice(0, VALUE_CHARACTERS_MAX))}</span>,
+      value !== '' && <span class="mono soft one-line">{shown(beginningOf(value, VALUE_BYTES_MAX))}</span>,
   },
   { name: 'Revision', isNumber: true, cell: ({ pair: { modRevision } }) => count(modRevision) },
 ];
