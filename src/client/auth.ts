@@ -41,6 +41,8 @@ interface Message<Fields> {
 }
 
 const TYPES: readonly PermissionType[] = ['read', 'write', 'readwrite'];
+/** The fields of requests that are text. */
+const TEXTS: ReadonlySet<string> = new Set(['name', 'password', 'user', 'role']);
 
 /**
  * Changes and lists users, roles and permissions: `client.auth`. A change is in force when its promise resolves. All
@@ -72,7 +74,8 @@ export class Auth {
 
   /** Adds a user. One whose password is undefined can log in only by a client certificate. */
   async userAdd(name: string, password: string | undefined, options?: CallOptions): Promise<void> {
-    const fields = { name, password: password ?? '', options: { no_password: password === undefined } };
+    const hasNone = password === undefined;
+    const fields = { name, password: hasNone ? '' : password, options: { no_password: hasNone } };
     await this.#change('UserAdd', pb.AuthUserAddRequest, fields, options);
   }
 
@@ -171,7 +174,7 @@ export class Auth {
 /** Throws a TypeError for names and passwords that are no text. The generated code would send an empty one. */
 function encoded<Fields extends object>(message: Message<Fields>, fields: Fields): Bytes {
   for (const [name, value] of Object.entries(fields)) {
-    const isMissing = typeof value !== 'string' && typeof value !== 'object';
+    const isMissing = TEXTS.has(name) && typeof value !== 'string';
     if (isMissing) throw new TypeError(`the ${name} must be text, not ${kindOf(value)}`);
   }
   return message.encode(fields).finish();

@@ -156,4 +156,9 @@ describe('other values', () => {
   test('a value of an operation is refused where it is given', () => {
     expect(() => put('n', given(5))).toThrow('the value must be text or bytes');
   });
+
+  test.each([null, Promise.resolve('secret'), {}])('%o is no password', async (password) => {
+    await expectTypeError(() => client.auth.userAdd('ann', given(password)), 'the password must be text');
+    await expectTypeError(() => client.auth.userChangePassword('ann', given(password)), 'the password must be text');
+  });
 });
