@@ -279,7 +279,10 @@ export class ClientCalls {
     return this.#transport.duplex(method, listeners, options);
   }
 
-  /** Ends all watches, keepalives and connections. May be called again. */
+  /**
+   * Ends all watches, keepalives and connections. Locks and sessions that are still held have their signals aborted,
+   * and end with their TTL. May be called again.
+   */
   close(): void {
     this.#core.close();
   }

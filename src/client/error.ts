@@ -77,6 +77,11 @@ export class ClientError extends Error {
   }
 }
 
+/** @internal */
+export function closedError(): ClientError {
+  return new ClientError(Status.canceled, 'the client is closed');
+}
+
 function codeOfStatus(status: Status, unsent: boolean): ClientErrorCode {
   if (unsent && status !== Status.deadlineExceeded) return 'connectionFailed';
   if (status === Status.unavailable) return 'connectionLost';

@@ -19,7 +19,7 @@
 import { type Bytes, type Clock, Status, type Timer } from '../base/index.ts';
 import { etcdserverpb } from '../gen/etcd.js';
 import type { RawStream, StreamStatus } from './connection.ts';
-import { ClientError } from './error.ts';
+import { ClientError, closedError } from './error.ts';
 import { bigintOf, numberOf } from './integer.ts';
 import { LeaseLostError, leaseField } from './lease.ts';
 import { retryWaitMs } from './retry.ts';
@@ -170,8 +170,9 @@ export class KeepAliveStream {
     return kept;
   }
 
+  /** The leases are lost: nobody renews them any more. */
   close(): void {
-    for (const kept of this.#all()) kept.stop();
+    for (const kept of this.#all()) this.#lose(kept, closedError());
   }
 
   #all(): Kept[] {

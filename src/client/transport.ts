@@ -10,7 +10,7 @@ import { type Bytes, present, Status } from '../base/index.ts';
 import { etcdserverpb } from '../gen/etcd.js';
 import { Connection, type RawStream, type StreamListeners } from './connection.ts';
 import { type ClientTls, checkEndpoints } from './endpoint.ts';
-import { ClientError } from './error.ts';
+import { ClientError, closedError } from './error.ts';
 import { numberOfInput } from './key-input.ts';
 import { checkNames, checkSignal, type Names } from './options.ts';
 import { REAL_CLOCK } from './real-clock.ts';
@@ -164,7 +164,7 @@ export class Transport {
   }
 
   #connection(): Connection {
-    if (this.#closed) throw new ClientError(Status.canceled, 'the client is closed');
+    if (this.#closed) throw closedError();
     const endpoint = this.#endpoint();
     let connection = this.#connections.get(endpoint);
     if (connection === undefined) {

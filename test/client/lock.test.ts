@@ -99,6 +99,18 @@ describe.each(installed())('locks against $name', (target) => {
     await lock.release();
   });
 
+  test('are lost when their client is closed, unless they were released', async () => {
+    const other = connect({ endpoints: [server.server.endpoint] });
+    const [held, released] = await Promise.all([other.lock('closed'), other.lock('released')]);
+    await released.release();
+    const waiting = failureOf(other.lock('closed'));
+    await inLine('closed', 2);
+    other.close();
+    expect([held.isHeld, released.signal.aborted]).toEqual([false, false]);
+    expect(held.signal.reason).toMatchObject({ code: 'canceled', message: 'the client is closed' });
+    expect(await waiting).toMatchObject({ code: 'canceled' });
+  });
+
   test('are waited for with another lease when that of the waiting is lost', async () => {
     const held = await client.lock('patient');
     const waiting = client.lock('patient');
