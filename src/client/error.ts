@@ -21,11 +21,12 @@ const STATUS_NAMES: ReadonlyMap<Status, StatusName> = new Map(
 /**
  * The messages of grpc-js for a call that no server has processed: there was no connection, or the server refused the
  * stream (REFUSED_STREAM), or it left the stream out of those that it still answers (GOAWAY). When the deadline ends a
- * call that had a connection, the message names it as remote_addr.
+ * call that had a connection, the message names it as remote_addr. 'No login' is the client's own.
  */
 const NOT_TAKEN_UP = new RegExp(
   [
     '^No connection established',
+    '^No login',
     '^Name resolution failed',
     '^Failed to start HTTP/2 stream',
     '^Stream refused by server',

@@ -62,3 +62,14 @@ export class Patience {
     for (const { signal, abort } of this.#followed) signal.removeEventListener('abort', abort);
   }
 }
+
+/** Settles like `work`, or rejects with the signal's reason before. The work goes on. */
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (!signal) return work;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(reasonOf(signal));
+    if (signal.aborted) abort();
+    signal.addEventListener('abort', abort, { once: true });
+    work.finally(() => signal.removeEventListener('abort', abort)).then(resolve, reject);
+  });
+}

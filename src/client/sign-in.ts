@@ -25,21 +25,28 @@ export function isStaleToken(error: unknown): boolean {
 export class SignIn {
   readonly #authenticate: () => Promise<string>;
   #token: Promise<string> | undefined;
+  #known: string | undefined;
 
   constructor(authenticate: () => Promise<string>) {
     this.#authenticate = authenticate;
   }
 
+  /** The token, if there is no need to wait for one. */
+  get known(): string | undefined {
+    return this.#known;
+  }
+
   /** Rejects with the error of the login. The next call logs in again. */
   token(): Promise<string> {
-    this.#token ??= this.#ask();
+    this.#token ??= this.#ask().then((token) => (this.#known = token));
     return this.#token;
   }
 
   /** Forgets a token that was refused. A newer one stays. */
-  async refused(token: string): Promise<void> {
-    const known = this.#token;
-    if (known !== undefined && (await known) === token && this.#token === known) this.#token = undefined;
+  refused(token: string): void {
+    if (token !== this.#known) return;
+    this.#known = undefined;
+    this.#token = undefined;
   }
 
   async #ask(): Promise<string> {

@@ -8,11 +8,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { InterceptingCall, type Interceptor, status } from '@grpc/grpc-js';
 import { type Bytes, present, Status } from '../base/index.ts';
 import { etcdserverpb } from '../gen/etcd.js';
-import { Connection, type RawStream, type StreamListeners } from './connection.ts';
+import { Connection, type RawStream, type StreamListeners, type UnaryOptions } from './connection.ts';
 import { type ClientTls, checkEndpoints } from './endpoint.ts';
 import { ClientError, closedError } from './error.ts';
 import { numberOfInput } from './key-input.ts';
 import { checkNames, checkSignal, type Names } from './options.ts';
+import { Patience, unlessAborted } from './patience.ts';
 import { REAL_CLOCK } from './real-clock.ts';
 import { isReasonToLeave, isRefusalOfMember, mayRetry, type Retry, retryWaitMs } from './retry.ts';
 import { type Credentials, isStaleToken, NO_TOKEN, SignIn } from './sign-in.ts';
@@ -79,28 +80,40 @@ export class Transport {
 
   /** Makes a call of one request and one answer. Rejects with a ClientError or the signal's reason. */
   async unary(method: string, request: Bytes, retry: Retry, options: CallOptions = {}): Promise<Bytes> {
+    const { signal } = options;
+    checkSignal(signal);
+    const deadline = this.deadlineOf(options);
+    const tried = (token?: string): Promise<Bytes> => this.#tried(method, request, retry, { signal, deadline, token });
     const signIn = this.#signIn;
-    if (signIn === undefined || options.token !== undefined) return await this.#tried(method, request, retry, options);
-    const token = await signIn.token();
+    if (signIn === undefined || options.token !== undefined) return await tried(options.token);
+    const token = signIn.known ?? (await tokenInTime(signIn, options, deadline));
     try {
-      return await this.#tried(method, request, retry, { ...options, token });
+      return await tried(token);
     } catch (error) {
       if (!isStaleToken(error)) throw error;
-      await signIn.refused(token);
-      return await this.#tried(method, request, retry, { ...options, token: await signIn.token() });
+      signIn.refused(token);
+      return await tried(await tokenInTime(signIn, options, deadline));
     }
+  }
+
+  /** The time, by REAL_CLOCK, at which a call that begins now is given up. */
+  deadlineOf({ deadlineMs }: CallOptions): number {
+    return REAL_CLOCK.now() + numberOfInput(deadlineMs ?? this.#deadlineMs, 'deadlineMs');
   }
 
   async #authenticate(who: Credentials): Promise<string> {
     const request = etcdserverpb.AuthenticateRequest.encode(who).finish();
-    const answer = await this.#tried('/etcdserverpb.Auth/Authenticate', request, 'safe', {});
+    const answer = await this.unary('/etcdserverpb.Auth/Authenticate', request, 'safe', { token: NO_TOKEN });
     return etcdserverpb.AuthenticateResponse.decode(answer).token;
   }
 
-  async #tried(method: string, request: Bytes, retry: Retry, options: CallOptions): Promise<Bytes> {
-    const { signal, token } = options;
-    checkSignal(signal);
-    const deadline = REAL_CLOCK.now() + numberOfInput(options.deadlineMs ?? this.#deadlineMs, 'deadlineMs');
+  async #tried(
+    method: string,
+    request: Bytes,
+    retry: Retry,
+    options: Omit<UnaryOptions, 'leaveWhenHung'>,
+  ): Promise<Bytes> {
+    const { signal, token, deadline } = options;
     const hasOthers = this.endpoints.length > 1;
     let refusals = 0;
     let earlier: ClientError | undefined;
@@ -144,7 +157,7 @@ export class Transport {
   /** Gets another token, after a stream was refused for its old one. */
   async renewToken(): Promise<void> {
     const signIn = this.#signIn;
-    if (signIn !== undefined) await signIn.refused(await signIn.token());
+    if (signIn !== undefined) signIn.refused(await signIn.token());
   }
 
   /** Leaves an endpoint that has not answered: the next calls go to another one. */
@@ -172,6 +185,19 @@ export class Transport {
       this.#connections.set(endpoint, connection);
     }
     return connection;
+  }
+}
+
+/** Waits for the login as long as one call may. The login goes on for the others. */
+async function tokenInTime(signIn: SignIn, { signal, deadlineMs }: CallOptions, deadline: number): Promise<string> {
+  signal?.throwIfAborted();
+  // The login has the client's deadline itself, and its error says more.
+  const timeoutMs = deadlineMs === undefined ? undefined : Math.max(1, Math.ceil(deadline - REAL_CLOCK.now()));
+  const patience = new Patience('No login', { signal, timeoutMs });
+  try {
+    return await unlessAborted(signIn.token(), patience.signal);
+  } finally {
+    patience.end();
   }
 }
 

@@ -161,3 +161,18 @@ test.concurrent('an abort ends a call at once, whatever it waits for', async () 
   setTimeout(() => abort.abort(reason), 50);
   expect(await call).toBe(reason);
 });
+
+async function userAt(reaction: Reaction): Promise<Client> {
+  const { members } = await world(reaction);
+  const endpoints = members.map(({ endpoint }) => endpoint);
+  const client = connect({ endpoints, credentials: { name: 'ann', password: 'hers' }, deadlineMs: 600_000 });
+  closing.unshift(() => client.close());
+  return client;
+}
+
+test.concurrent('a deadline and a signal end the wait for a login', async () => {
+  const client = await userAt(hang);
+  const late = await failureOf(client.put('a', '1', { deadlineMs: 20 }));
+  expect(late).toMatchObject({ code: 'deadlineExceeded', definite: true });
+  expect(await failureOf(client.get('a', { signal: AbortSignal.timeout(20) }))).toMatchObject({ name: 'TimeoutError' });
+});
