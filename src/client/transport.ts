@@ -6,7 +6,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InterceptingCall, type Interceptor, status } from '@grpc/grpc-js';
-import { type Bytes, present, Status } from '../base/index.ts';
+import { type Bytes, present } from '../base/index.ts';
 import { etcdserverpb } from '../gen/etcd.js';
 import { Connection, type RawStream, type StreamListeners, type UnaryOptions } from './connection.ts';
 import { type ClientTls, checkEndpoints } from './endpoint.ts';
@@ -210,7 +210,7 @@ function withToken(signIn: SignIn): Interceptor {
           // oxlint-disable-next-line promise/no-callback-in-promise -- it is what the library calls the way on
           next(metadata, listener);
           if (failure === undefined) return;
-          const isAway = failure instanceof ClientError && failure.status === Status.unavailable;
+          const isAway = failure instanceof ClientError && isReasonToLeave(failure);
           call.cancelWithStatus(isAway ? status.UNAVAILABLE : status.UNAUTHENTICATED, failure.message);
         });
       },

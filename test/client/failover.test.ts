@@ -176,3 +176,13 @@ test.concurrent('a deadline and a signal end the wait for a login', async () => 
   expect(late).toMatchObject({ code: 'deadlineExceeded', definite: true });
   expect(await failureOf(client.get('a', { signal: AbortSignal.timeout(20) }))).toMatchObject({ name: 'TimeoutError' });
 });
+
+test.concurrent('watches and keepalives outlast a login that gets no answer', async ({ expect }) => {
+  const { members } = await world(hang);
+  const endpoints = members.map(({ endpoint }) => endpoint);
+  await using client = connect({ endpoints, credentials: { name: 'ann', password: 'hers' }, deadlineMs: 100 });
+  const [watch, alive] = [client.watch('a'), client.keepAlive(7n)];
+  const logins = (): number => members[0]?.called.filter((method) => method === 'Authenticate').length ?? 0;
+  await expect.poll(() => watch.ended || logins() > 2).toBe(true);
+  expect([watch.ended, alive.signal.aborted]).toEqual([false, false]);
+});
