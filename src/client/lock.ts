@@ -10,7 +10,6 @@
  *     read lock          NAME/read/<lease>      waits for the writers before it
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bytes } from '../base/index.ts';
 import type { ClientCalls } from './calls.ts';
 import { ClientError } from './error.ts';
@@ -98,8 +97,6 @@ export class Lock implements Fence, AsyncDisposable {
   }
 }
 
-const LEAVE_WITHIN_MS = 1000;
-
 export interface Turn {
   readonly place: Place;
   readonly session: Session;
@@ -147,8 +144,8 @@ async function standInLine(
       await untilChanged(client, before.key, { startRevision: before.revision + 1, filters: ['noPut'], signal });
     }
   } catch (error) {
-    // Leaves the line. If no server can be reached, the caller does not wait for that.
-    await Promise.race([session.close(), sleep(LEAVE_WITHIN_MS, undefined, { ref: false })]);
+    // Leaves the line.
+    await session.abandon();
     throw error;
   } finally {
     both.end();

@@ -74,7 +74,7 @@ export class Registration implements AsyncDisposable {
     try {
       await this.#client.put(this.#key, this.#value, { lease: session.lease, signal: options.signal });
     } catch (error) {
-      await session.close();
+      await session.abandon();
       throw error;
     }
     this.#session = session;

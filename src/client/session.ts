@@ -7,10 +7,12 @@
  */
 
 import { performance } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientCalls } from './calls.ts';
 import { ClientError } from './error.ts';
 import type { KeepAlive } from './keep-alive.ts';
 import { checkNames, type Names } from './options.ts';
+import { unlessAborted } from './patience.ts';
 import { printAs } from './printing.ts';
 import { isReasonToLeave } from './retry.ts';
 import { CALL } from './transport.ts';
@@ -28,6 +30,7 @@ const SESSION: Names<SessionOptions> = { ttl: true, ...CALL };
 const TTL_DEFAULT = 10;
 /** The number of attempts to get a lease. Each has the client's deadline. */
 const GRANTS_MAX = 3;
+const ABANDON_WITHIN_MS = 1000;
 
 /** A lease that is kept alive. Made by `client.session()`. */
 export class Session implements AsyncDisposable {
@@ -49,11 +52,11 @@ export class Session implements AsyncDisposable {
     const { ttl = TTL_DEFAULT, signal } = options;
     const session = new Session(client, client.keepAlive(await grant(client, ttl, signal)));
     try {
-      await session.#alive.begun;
+      await unlessAborted(session.#alive.begun, signal);
       signal?.throwIfAborted();
       return session;
     } catch (error) {
-      await session.close();
+      await session.abandon();
       throw error;
     }
   }
@@ -88,6 +91,14 @@ export class Session implements AsyncDisposable {
         if (!(error instanceof ClientError) || !isReasonToLeave(error)) return;
       }
     }
+  }
+
+  /**
+   * As `close`, for a caller that has given up. If no server can be reached, it does not wait for one.
+   * @internal
+   */
+  abandon(): Promise<void> {
+    return Promise.race([this.close(), sleep(ABANDON_WITHIN_MS, undefined, { ref: false })]);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

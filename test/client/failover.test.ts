@@ -186,3 +186,12 @@ test.concurrent('watches and keepalives outlast a login that gets no answer', as
   await expect.poll(() => watch.ended || logins() > 2).toBe(true);
   expect([watch.ended, alive.signal.aborted]).toEqual([false, false]);
 });
+
+test.concurrent('a lock is given up while its first keepalive has no answer', async () => {
+  const abort = new AbortController();
+  const client = await userAt((stream, method) => {
+    if (method === 'LeaseKeepAlive') abort.abort(new Error('enough'));
+    else if (method !== 'LeaseRevoke') answer(stream, method);
+  });
+  expect(await failureOf(client.lock('a', { signal: abort.signal }))).toBe(abort.signal.reason);
+});
