@@ -11,7 +11,7 @@ import {
 } from '@grpc/grpc-js';
 import { type Bytes, EMPTY_BYTES, present, Status, TIMER_MS_MAX } from '../base/index.ts';
 import { type ClientTls, grpcClientOf } from './endpoint.ts';
-import { ClientError } from './error.ts';
+import { ClientError, closedError } from './error.ts';
 import { Pulse, SILENCE_MS } from './pulse.ts';
 import { REAL_CLOCK } from './real-clock.ts';
 
@@ -68,7 +68,7 @@ const HELD_UP_MS = 500;
 const CONNECT_MS = 2000;
 const HEALTH = '/grpc.health.v1.Health/Check';
 
-const { READY, TRANSIENT_FAILURE, SHUTDOWN } = connectivityState;
+const { READY, TRANSIENT_FAILURE } = connectivityState;
 
 /** The library wants a time by the host's clock. */
 const hostTime = (time: number): number => Date.now() + time - REAL_CLOCK.now();
@@ -81,6 +81,7 @@ export class Connection {
   readonly endpoint: string;
   readonly #client: GrpcClient;
   readonly #pulse: Pulse;
+  #isClosed = false;
 
   constructor(endpoint: string, tls: ClientTls | undefined) {
     this.endpoint = endpoint;
@@ -150,10 +151,13 @@ export class Connection {
     };
   }
 
-  /** Closes the connection. Calls under way fail. */
+  /** Closes the connection. Calls that were sent may still be answered. */
   close(): void {
+    this.#isClosed = true;
     this.#pulse.close();
     this.#client.close();
+    // grpc-js resolves an IP address at the end of the turn, and then connects even if it is closed.
+    setImmediate(() => this.#client.close());
   }
 
   get #hangs(): string {
@@ -201,12 +205,16 @@ export class Connection {
         else reject(error);
       };
       const look = (late?: Error): void => {
+        if (this.#isClosed) {
+          settle(closedError());
+          return;
+        }
         if (late !== undefined) {
           settle(new ClientError(Status.unavailable, `No connection established with ${this.endpoint} in time`));
           return;
         }
         const state = channel.getConnectivityState(true);
-        if (state === READY || state === TRANSIENT_FAILURE || state === SHUTDOWN) settle();
+        if (state === READY || state === TRANSIENT_FAILURE) settle();
         else channel.watchConnectivityState(state, until, look);
       };
       look();

@@ -165,7 +165,7 @@ export class Transport {
     if (this.#endpoint() === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
   }
 
-  /** Ends all connections. Calls under way fail. */
+  /** Ends all connections. Calls that were sent may still be answered. */
   close(): void {
     this.#closed = true;
     for (const connection of this.#connections.values()) connection.close();

@@ -195,3 +195,10 @@ test.concurrent('a lock is given up while its first keepalive has no answer', as
   });
   expect(await failureOf(client.lock('a', { signal: abort.signal }))).toBe(abort.signal.reason);
 });
+
+test.concurrent('a call that is connecting when its client is closed rejects with a ClientError', async () => {
+  const { client } = await world(answer);
+  const call = failureOf(client.put('a', '1'));
+  client.close();
+  expect(await call).toMatchObject({ code: 'canceled', definite: true });
+});
