@@ -138,14 +138,24 @@ export class Connection {
     });
     // The 'status' has the error as well. Without a listener the 'error' would be thrown.
     call.on('error', () => {});
-    call.on('status', ({ code, details }: StatusObject) => end({ code: statusOf(code), message: details }));
+    let isComplete = false;
+    call.on('status', ({ code, details }: StatusObject) => {
+      const status = { code: statusOf(code), message: details };
+      isComplete = status.code === Status.ok;
+      // The status overtakes the messages that wait in a paused stream.
+      if (isComplete && call.readableLength > 0) call.once('end', () => end(status));
+      else end(status);
+    });
     return {
       endpoint: this.endpoint,
       send: (message) => {
         if (!ended) call.write(message);
       },
       halfClose: () => void call.end(),
-      cancel: () => call.cancel(),
+      cancel: () => {
+        call.cancel();
+        if (isComplete) queueMicrotask(() => end({ code: Status.canceled, message: 'Cancelled on client' }));
+      },
       pause: () => void call.pause(),
       resume: () => void call.resume(),
     };

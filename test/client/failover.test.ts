@@ -2,6 +2,7 @@
 
 import { createServer, type Socket } from 'node:net';
 import { afterAll, expect, test } from 'vitest';
+import { Status } from '../../src/base/index.ts';
 import { type Client, connect } from '../../src/client/index.ts';
 import { answer, FakeEndpoint, hang, type Reaction, refuse } from './fake-endpoint.ts';
 
@@ -201,4 +202,19 @@ test.concurrent('a call that is connecting when its client is closed rejects wit
   const call = failureOf(client.put('a', '1'));
   client.close();
   expect(await call).toMatchObject({ code: 'canceled', definite: true });
+});
+
+test.concurrent.for(['resume', 'cancel'] as const)('a paused stream ends only after %s', async (how, { expect }) => {
+  const { client } = await world(answer);
+  const heard: unknown[] = [];
+  const stream = client.rawStream('/etcdserverpb.Maintenance/Snapshot', {
+    onMessage: () => heard.push('message'),
+    onEnd: ({ code }) => heard.push(code),
+  });
+  stream.pause();
+  stream.halfClose();
+  // These answers come after the end of the stream.
+  for (let i = 0; i < 3; i++) await client.get('a');
+  stream[how]();
+  await expect.poll(() => heard).toEqual(how === 'resume' ? ['message', Status.ok] : [Status.canceled]);
 });
