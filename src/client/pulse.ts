@@ -63,9 +63,11 @@ export class Pulse {
 
   async #askNow(): Promise<void> {
     this.#isAsking = true;
+    const askedAt = this.#clock.now();
     const answers = await this.#ask();
     this.#isAsking = false;
-    if (!answers) {
+    // On a slow link the answer may wait behind other messages.
+    if (!answers && this.#heardAt < askedAt) {
       for (const hangs of this.#waiting) hangs();
       this.#waiting.clear();
     }
