@@ -55,7 +55,8 @@ export class Barrier {
         const { count, revision } = await persistently(signal, () => this.#client.get(this.name, { signal }));
         if (count === 0) return;
         if (patience.isNone) throw patience.tooLate();
-        await untilChanged(this.#client, this.name, { startRevision: revision + 1, filters: ['noPut'], signal });
+        const release = { startRevision: revision + 1, filters: ['noPut'], signal } as const;
+        if (await untilChanged(this.#client, this.name, release)) return;
       }
     } finally {
       patience.end();

@@ -73,13 +73,14 @@ export async function whoIsBefore(
   return last === undefined ? undefined : { key: last.key, revision: answer.revision };
 }
 
-/** Resolves with the first event of a watch, or if events may be missing. The caller looks again in both cases. */
-export async function untilChanged(client: ClientCalls, key: BytesInput, options: WatchOptions): Promise<void> {
+/** Resolves to true with the first event of a watch, and to false if events may be missing. */
+export async function untilChanged(client: ClientCalls, key: BytesInput, options: WatchOptions): Promise<boolean> {
   try {
-    for await (const _event of client.watchPromptly(key, options)) return;
+    for await (const _event of client.watchPromptly(key, options)) return true;
   } catch (error) {
     if (!(error instanceof CompactedError)) throw error;
   }
+  return false;
 }
 
 /** Repeats a call until a server answers it. Only for calls that can be repeated safely. */

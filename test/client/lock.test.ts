@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { HEALTHY, Link, LinkProxy } from '../../cluster/proxy/index.ts';
 import { type Client, ClientError, connect, FencedError, put, textOf, txn } from '../../src/client/index.ts';
 import { takePorts } from '../support/ports.ts';
@@ -169,6 +169,18 @@ describe.each(installed())('locks against $name', (target) => {
     isOpen = true;
     await barrier.release();
     await waiting;
+  });
+
+  test('a release lets those go on who wait, also if the barrier is held again at once', async () => {
+    const barrier = client.barrier('rounds');
+    await barrier.hold();
+    const held = await client.get('rounds');
+    await barrier.release();
+    await barrier.hold();
+    // The waiter has looked before the release.
+    const waiter = client.within('');
+    vi.spyOn(waiter, 'get').mockResolvedValueOnce(held);
+    await expect(waiter.barrier('rounds').wait()).resolves.toBeUndefined();
   });
 
   test('the keys of a session exist as long as the session', async () => {
