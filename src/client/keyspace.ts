@@ -53,6 +53,11 @@ export class Keyspace {
     return { key: this.#key(bytes), range_end: this.#key(end) };
   }
 
+  /** Whether the client sees a key of the store. */
+  has(key: Bytes): boolean {
+    return this.#prefix.every((byte, at) => key[at] === byte);
+  }
+
   /** Returns a key as the client sees it, without the prefix. */
   seen(key: Bytes): Bytes {
     return this.#prefix.length === 0 ? key : key.subarray(this.#prefix.length);

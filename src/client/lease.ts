@@ -28,7 +28,7 @@ export interface LeaseTimeResult {
   readonly ttl: number;
   /** The whole TTL in seconds. */
   readonly grantedTtl: number;
-  /** The keys of the lease, if they were asked for. */
+  /** The keys of the lease, if they were asked for. Only those with the prefix of `within`. */
   readonly keys: readonly Uint8Array[];
 }
 
@@ -59,5 +59,6 @@ export function leaseTimeResult(
   response: etcdserverpb.LeaseTimeToLiveResponse.$Properties,
 ): LeaseTimeResult {
   const { TTL, grantedTTL, keys } = response;
-  return { ttl: numberOf(TTL), grantedTtl: numberOf(grantedTTL), keys: (keys ?? []).map((key) => space.seen(key)) };
+  const own = (keys ?? []).filter((key) => space.has(key));
+  return { ttl: numberOf(TTL), grantedTtl: numberOf(grantedTTL), keys: own.map((key) => space.seen(key)) };
 }

@@ -63,6 +63,7 @@ test('a watch from the empty key begins at the first key within the prefix', asy
 test('leases, locks, elections and nested prefixes respect the prefix', async () => {
   await using session = await team.session();
   await team.put('worker', 'here', { lease: session.lease });
+  await client.put('team-b/other', 'here', { lease: session.lease });
   const { keys } = await team.leaseTimeToLive(session.lease, { keys: true });
   expect(keys.map((key) => textOf(key))).toEqual(['worker']);
   await using _lock = await team.lock('job');
