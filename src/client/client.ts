@@ -79,7 +79,7 @@ export class Client extends ClientCalls {
    *     await client.update('visits', (old) => String(Number(textOf(old ?? '0')) + 1));
    */
   update(key: BytesInput, change: Updater, options: UpdateOptions = {}): Promise<UpdateResult> {
-    return update(this, key, change, options);
+    return update(this, key, change, options, this.#core.transport);
   }
 
   /**

@@ -15,6 +15,7 @@ import { WRITE } from './kv-wire.ts';
 import { checkNames, type Names } from './options.ts';
 import { REAL_CLOCK } from './real-clock.ts';
 import { retryWaitMs } from './retry.ts';
+import type { Transport } from './transport.ts';
 
 /**
  * Returns the new value for the old one. The old value is undefined if the key does not exist. null deletes the key. It
@@ -34,8 +35,6 @@ export interface UpdateResult {
 export type UpdateOptions = Pick<PutOptions, 'lease'> & WriteOptions;
 
 const UPDATE: Names<UpdateOptions> = { lease: true, ...WRITE };
-
-const DEADLINE_MS_DEFAULT = 10_000;
 
 /** Writes a key that does not exist. Resolves to whether it did. */
 export async function create(
@@ -58,10 +57,11 @@ export async function update(
   key: BytesInput,
   change: Updater,
   options: UpdateOptions,
+  transport: Pick<Transport, 'deadlineOf'>,
 ): Promise<UpdateResult> {
   checkNames('update', options, UPDATE);
   const { lease, fence, ...callOptions } = options;
-  const until = REAL_CLOCK.now() + (options.deadlineMs ?? DEADLINE_MS_DEFAULT);
+  const until = transport.deadlineOf(options);
   for (let attempt = 1; ; attempt++) {
     const read = await client.get(key, callOptions);
     const [found] = read.kvs;

@@ -1,8 +1,9 @@
 /** A client within a prefix, and what is convenient: updates, JSON, results that print. */
 
 import { inspect } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Client, connect, get, json, jsonOf, put, textOf } from '../../src/client/index.ts';
+import { REAL_CLOCK } from '../../src/client/real-clock.ts';
 import { takePorts } from '../support/ports.ts';
 import { type Running, running, watchraft } from '../support/servers.ts';
 
@@ -125,3 +126,25 @@ test('results print as text and go into JSON', async () => {
   });
   expect(inspect(team)).toBe(`Client { endpoints: [ '${server.server.endpoint}' ], within: 'team-a/' }`);
 });
+
+test.each([60_000, '60000'])(
+  'an update is repeated until a deadline of %j, its own or that of its client',
+  async (ms) => {
+    const deadlineMs = ms as number;
+    await using patient = connect({ endpoints: [server.server.endpoint], deadlineMs });
+    for (const [who, options] of [
+      [client, { deadlineMs }],
+      [patient, {}],
+    ] as const) {
+      using now = vi.spyOn(REAL_CLOCK, 'now');
+      let attempts = 0;
+      const change = async (): Promise<string> => {
+        now.mockImplementation(() => performance.now() + 11_000);
+        if (++attempts === 1) await client.put('contested', 'theirs');
+        return 'ours';
+      };
+      await who.update('contested', change, options);
+      expect(attempts).toBe(2);
+    }
+  },
+);
