@@ -215,7 +215,8 @@ export class ClientCalls {
 
   /** Keeps a lease alive until `stop`. If the lease is lost, `signal` is aborted. */
   keepAlive(id: bigint): KeepAlive {
-    return this.#core.keepAlives.keepAlive(idOfInput(id));
+    // The ids in answers are signed.
+    return this.#core.keepAlives.keepAlive(BigInt.asIntN(64, idOfInput(id)));
   }
 
   /** The state of the member that the client is connected to. */

@@ -22,6 +22,15 @@ describe.each(installed())('leases of the client against $name', (target) => {
     await server[Symbol.asyncDispose]();
   });
 
+  test('an id without a sign is kept alive', async () => {
+    const id = 2n ** 63n + 5n;
+    await client.leaseGrant(100, { id });
+    const alive = client.keepAlive(id);
+    expect(await alive.begun).toBe(100);
+    alive.stop();
+    await client.leaseRevoke(id);
+  });
+
   test('grants, tells, lists and revokes', async () => {
     const { id, ttl } = await client.leaseGrant(100);
     expect([id > 0n, ttl]).toEqual([true, 100]);
