@@ -28,11 +28,11 @@ export class Patience {
 
   /** `what` is the first half of the error's text: 'the lock was not free'. */
   constructor(what: string, { timeoutMs, signal }: WaitOptions) {
+    checkSignal(signal);
     this.#what = what;
     this.#timeoutMs = timeoutMs;
     const end = (): void => this.#controller.abort(this.tooLate());
     if (timeoutMs && timeoutMs < Infinity) this.#timer = longTimer(timeoutMs, end, REAL_CLOCK.after);
-    checkSignal(signal);
     if (signal) this.follow(signal);
   }
 

@@ -127,6 +127,7 @@ export class WatchStream implements WatchHost {
    */
   watchIn(space: Keyspace, key: BytesInput, options: WatchOptions): Watch {
     checkNames('watch', options, WATCH);
+    checkSignal(options.signal);
     // An empty key means the first possible one. The server would ignore the prefix of this client.
     const first = key?.length === 0 && !isRange(options.prefix) ? '\0' : key;
     for (const filter of options.filters ?? []) {
@@ -192,7 +193,6 @@ export class WatchStream implements WatchHost {
 
   #abortWith(watch: Watch, signal: AbortSignal | undefined): void {
     if (!signal) return;
-    checkSignal(signal);
     const abort = (): void => {
       this.cancel(watch);
       watch.finish(reasonOf(signal));

@@ -32,3 +32,12 @@ test('a watch that begins while the client gets another token waits for the stre
   stream.close();
   expect(open).toBe(0);
 });
+
+test('a watch with a wrong signal leaves nothing on its stream', () => {
+  let sent = 0;
+  const transport = { duplex: () => ({ send: () => sent++ }) } as unknown as Transport;
+  const stream = new WatchStream(transport, WHOLE_STORE, () => undefined);
+  expect(() => stream.watch('a', { signal: new AbortController() as never })).toThrow(TypeError);
+  stream.watch('b');
+  expect(sent).toBe(1);
+});
