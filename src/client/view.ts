@@ -17,7 +17,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bytes, type Key, keyOf } from '../base/index.ts';
 import type { ClientCalls } from './calls.ts';
 import { type Change, ChangeFeed } from './change-feed.ts';
-import { ClientError } from './error.ts';
+import { ClientError, CompactedError } from './error.ts';
 import { type BytesInput, bytesOfInput, textOf } from './key-input.ts';
 import type { KeyValue } from './message.ts';
 import { printAs } from './printing.ts';
@@ -240,22 +240,25 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
           this.#failure = undefined;
           this.#apply(batch);
         }
-      } catch {
-        // The revisions are compacted, or the server refuses the watch. A read shows which.
-        if (!this.#stream.isClosed) await this.#readAgain(attempt);
+      } catch (error) {
+        if (!this.#stream.isClosed) await this.#readAgain(error, attempt);
       }
     }
     this.close();
     onWatch();
   }
 
-  async #readAgain(attempt: number): Promise<void> {
+  /** Reads after a watch has failed. That mends a compaction. After any other error the next watch waits. */
+  async #readAgain(watchError: unknown, attempt: number): Promise<void> {
+    let failure = watchError;
     try {
       await this.#read();
     } catch (error) {
-      this.#failure = error instanceof Error ? error : new Error(String(error));
-      await sleep(retryWaitMs(attempt));
+      failure = error;
     }
+    if (failure instanceof CompactedError) return;
+    this.#failure = failure instanceof Error ? failure : new Error(String(failure));
+    await sleep(retryWaitMs(attempt));
   }
 
   #ask(): void {

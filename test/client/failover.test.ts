@@ -218,3 +218,11 @@ test.concurrent.for(['resume', 'cancel'] as const)('a paused stream ends only af
   stream[how]();
   await expect.poll(() => heard).toEqual(how === 'resume' ? ['message', Status.ok] : [Status.canceled]);
 });
+
+test.concurrent('a view that may read but not watch says why', async ({ expect }) => {
+  const refusal = refuse(Status.permissionDenied, 'no watches');
+  const { client, members } = await world((stream, method) => (method === 'Watch' ? refusal : answer)(stream, method));
+  await using view = await client.view('a');
+  await expect.poll(() => members[0]?.called.filter((method) => method === 'Watch').length).toBeGreaterThan(1);
+  expect(view.failure?.message).toBe('no watches');
+});
