@@ -1,75 +1,64 @@
 /** A replica takes revisions from its upstream no faster than its streams can send them. */
 
 import { expect, test } from 'vitest';
-import { EMPTY_BYTES, KEY_INFINITY, Status } from '../../src/base/index.ts';
+import { EMPTY_BYTES, KEY_INFINITY } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { Complaints } from '../../src/peer/index.ts';
 import { Arrivals } from '../../src/replica/arrivals.ts';
 import { CopiedState } from '../../src/replica/copied-state.ts';
 import { Follower } from '../../src/replica/follower.ts';
 import { HeldKeys } from '../../src/replica/held-keys.ts';
-import type { Connection } from '../../src/replica/link.ts';
-import { Upstream, WATCH_METHOD } from '../../src/replica/upstream.ts';
+import type { Upstream } from '../../src/replica/upstream.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { AUTO_WATCH_ID, CHANNEL_RESPONSES_MAX, PLAIN, WatchableStore } from '../../src/watch/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
+import { scriptedUpstream } from './scripted-upstream.ts';
 
 const REVISIONS = 5 * CHANNEL_RESPONSES_MAX;
 const HEADER = { cluster_id: 1, revision: 1 };
 
 /** An upstream that answers a watch with many revisions at once. */
 function busyUpstream(clock: SteppedClock, value: Uint8Array = EMPTY_BYTES): Upstream {
-  const connection: Connection = {
-    isOpen: true,
-    close: () => undefined,
-    call: (path, listener) => ({
-      write: () => {
-        if (path !== WATCH_METHOD) return true;
-        listener.message(pb.WatchResponse.encode({ header: HEADER, created: true }).finish());
-        for (let revision = 2; revision < 2 + REVISIONS; revision++) {
-          const kv = {
-            key: Buffer.from('k'),
-            mod_revision: revision,
-            create_revision: 2,
-            version: revision - 1,
-            value,
-          };
-          listener.message(pb.WatchResponse.encode({ header: HEADER, events: [{ kv }] }).finish());
-        }
-        return true;
-      },
-      end: () => {
-        listener.message(pb.StatusResponse.encode({ header: HEADER, leader: 1 }).finish());
-        listener.ended({ code: Status.ok, message: '' });
-      },
-      cancel: () => undefined,
-      pause: () => undefined,
-      resume: () => undefined,
-    }),
-  };
-  return new Upstream({
-    endpoints: ['upstream'],
-    open: (_, { onOpen }) => {
-      queueMicrotask(onOpen);
-      return connection;
+  return scriptedUpstream(clock, {
+    range: () => expect.fail('nothing is read'),
+    watch: (_, listener) => {
+      listener.message(pb.WatchResponse.encode({ header: HEADER, created: true }).finish());
+      for (let revision = 2; revision < 2 + REVISIONS; revision++) {
+        const kv = { key: Buffer.from('k'), mod_revision: revision, create_revision: 2, version: revision - 1, value };
+        listener.message(pb.WatchResponse.encode({ header: HEADER, events: [{ kv }] }).finish());
+      }
     },
-    clock,
-    showsCertificate: false,
-    onProblem: ({ reason }) => expect.fail(reason),
   });
+}
+
+async function following(clock: SteppedClock, upstream: Upstream) {
+  const table = new MemoryTable();
+  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => expect.fail(String(error)) });
+  const state = await CopiedState.load(backend, clock);
+  const watchable = new WatchableStore(state, clock);
+  const arrivals = new Arrivals(clock, 1000, state.currentRevision);
+  const follower = new Follower({
+    upstream,
+    clock,
+    logger: new MemoryLogger(),
+    complaints: new Complaints(clock),
+    keys: new HeldKeys([]),
+    state,
+    watchable,
+    arrivals,
+    introduction: '',
+    heard: () => undefined,
+    copyAnew: () => expect.fail('nothing is compacted'),
+  });
+  return { table, backend, watchable, arrivals, follower };
 }
 
 test('the channel of a stream that sends never fills up', async () => {
   const clock = new SteppedClock();
-  const backend = await RecordBackend.open(new MemoryTable(), {
-    ...UNGATHERED,
-    onFailure: (error) => expect.fail(String(error)),
-  });
-  const state = await CopiedState.load(backend, clock);
-  const watchable = new WatchableStore(state, clock);
+  const { watchable, arrivals, follower } = await following(clock, busyUpstream(clock));
   const stream = watchable.newWatchStream({ peer: '', user: '', readable: () => undefined });
   const range = { key: '\0', end: KEY_INFINITY };
   stream.watch({ id: AUTO_WATCH_ID, range, startRev: 0, options: PLAIN });
@@ -85,20 +74,6 @@ test('the channel of a stream that sends never fills up', async () => {
     },
     wanted: 1,
   };
-  const arrivals = new Arrivals(clock, 1000, state.currentRevision);
-  const follower = new Follower({
-    upstream: busyUpstream(clock),
-    clock,
-    logger: new MemoryLogger(),
-    complaints: new Complaints(clock),
-    keys: new HeldKeys([]),
-    state,
-    watchable,
-    arrivals,
-    introduction: '',
-    heard: () => undefined,
-    copyAnew: () => expect.fail('nothing is compacted'),
-  });
   void follower.run();
   await arrivals.reached(1 + REVISIONS);
   while (watchable.sendTurns.given < 1) await Promise.resolve();
@@ -108,25 +83,7 @@ test('the channel of a stream that sends never fills up', async () => {
 
 test('a replica whose disk is full can be stopped', async () => {
   const clock = new SteppedClock();
-  const table = new MemoryTable();
-  const backend = await RecordBackend.open(table, {
-    ...UNGATHERED,
-    onFailure: (error) => expect.fail(String(error)),
-  });
-  const state = await CopiedState.load(backend, clock);
-  const follower = new Follower({
-    upstream: busyUpstream(clock, new Uint8Array(50_000)),
-    clock,
-    logger: new MemoryLogger(),
-    complaints: new Complaints(clock),
-    keys: new HeldKeys([]),
-    state,
-    watchable: new WatchableStore(state, clock),
-    arrivals: new Arrivals(clock, 1000, state.currentRevision),
-    introduction: '',
-    heard: () => undefined,
-    copyAnew: () => expect.fail('nothing is compacted'),
-  });
+  const { table, backend, follower } = await following(clock, busyUpstream(clock, new Uint8Array(50_000)));
   table.failWrites(Object.assign(new Error('no space left on device'), { code: 'ENOSPC' }));
   const run = follower.run();
   while (backend.pressure() === undefined) await new Promise((resolve) => void setImmediate(resolve));
