@@ -66,7 +66,7 @@ export class Follower {
   readonly #options: FollowerOptions;
   #watch: UpstreamWatch | undefined;
   #isStopped = false;
-  /** Ends waits that may last for hours, because the disk is full. */
+  /** Ends long waits: for an upstream that does not answer, or for room on the disk. */
   readonly #interruption = new Interruption();
   /** True while a large revision is stored in steps. */
   #isMidRevision = false;
@@ -87,11 +87,13 @@ export class Follower {
     const { upstream, clock } = this.#options;
     upstream.link.whenLeft(() => this.#watch?.close());
     while (!this.#isStopped) {
-      const connection = await upstream.link.connected();
+      let connection: Connection | undefined;
       try {
+        connection = await this.#interruption.unless(upstream.link.connected());
         await this.#followOrCopy(connection);
       } catch (error) {
         if (this.#isStopped) return;
+        if (connection === undefined) throw error;
         this.#recover(connection, error);
       }
       await pause(clock, RETRY_MS);
@@ -150,7 +152,7 @@ export class Follower {
   async #follow(connection: Connection): Promise<void> {
     const { upstream, state, introduction } = this.#options;
     const from = Math.max(state.currentRevision, 1);
-    const watch = await UpstreamWatch.open(upstream, connection, from, introduction);
+    const watch = await this.#interruption.unless(UpstreamWatch.open(upstream, connection, from, introduction));
     this.#watch = watch;
     let isChecked = false;
     let changes: KeyValue[] = [];
@@ -172,7 +174,7 @@ export class Follower {
     heard(header);
     if (header.revision < state.currentRevision) {
       // This member may only lag behind. A linearizable read tells.
-      const { revision } = await upstream.now();
+      const { revision } = await this.#interruption.unless(upstream.now());
       if (revision < state.currentRevision) {
         throw new OtherHistoryError(`the upstream has gone back from revision ${state.currentRevision} to ${revision}`);
       }

@@ -121,9 +121,12 @@ export class Link {
   }
 
   async #connect(): Promise<Connection> {
-    for (let failures = 1; ; failures++) {
-      if (this.#isClosed) throw new CallError({ code: Status.canceled, message: 'the replica stops' });
+    for (let failures = 1; !this.#isClosed; failures++) {
       const result = await this.#try(this.endpoint);
+      if (this.#isClosed) {
+        if (!('reason' in result)) result.close();
+        break;
+      }
       if (!('reason' in result)) {
         this.#connection = result;
         return result;
@@ -133,6 +136,7 @@ export class Link {
       this.#at++;
       if (failures % this.#options.endpoints.length === 0) await pause(this.#options.clock, ROUND_PAUSE_MS);
     }
+    throw new CallError({ code: Status.canceled, message: 'the replica stops' });
   }
 
   async #try(endpoint: string): Promise<Connection | Problem> {

@@ -1,4 +1,4 @@
-/** A replica takes revisions from its upstream no faster than its streams can send them. */
+/** A replica takes revisions from its upstream no faster than its streams can send them, and stops at once. */
 
 import { expect, test } from 'vitest';
 import { EMPTY_BYTES, KEY_INFINITY } from '../../src/base/index.ts';
@@ -13,9 +13,10 @@ import { RecordBackend } from '../../src/storage/index.ts';
 import { AUTO_WATCH_ID, CHANNEL_RESPONSES_MAX, PLAIN, WatchableStore } from '../../src/watch/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { MemoryTable } from '../support/memory-table.ts';
+import { signal } from '../support/signal.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
-import { scriptedUpstream } from './scripted-upstream.ts';
+import { answer, scriptedUpstream } from './scripted-upstream.ts';
 
 const REVISIONS = 5 * CHANNEL_RESPONSES_MAX;
 const HEADER = { cluster_id: 1, revision: 1 };
@@ -90,4 +91,34 @@ test('a replica whose disk is full can be stopped', async () => {
   follower.stop();
   await run;
   await backend.close();
+});
+
+test.each(['connects', 'signs in again', 'asks for the revision'])(
+  'a replica stops at once while it %s',
+  async (when) => {
+    const clock = new SteppedClock();
+    const waits = signal();
+    let answered = { connects: 0, 'signs in again': 1 }[when] ?? Infinity;
+    const upstream = scriptedUpstream(clock, {
+      signIn: (listener) => (answered-- > 0 ? answer(listener, EMPTY_BYTES) : waits.resolve()),
+      // Without a revision the member seems to lag.
+      watch: (_, listener) => listener.message(pb.WatchResponse.encode({ created: true }).finish()),
+      range: () => waits.resolve(),
+    });
+    if (when !== 'connects') await upstream.link.connected();
+    upstream.refused();
+    const { follower } = await following(clock, upstream);
+    const run = follower.run();
+    await waits.promise;
+    follower.stop();
+    upstream.link.close();
+    await expect(run).resolves.toBeUndefined();
+  },
+);
+
+test('a connection that is made after the stop is closed', async () => {
+  const { link } = busyUpstream(new SteppedClock());
+  const connecting = link.connected();
+  link.close();
+  await expect(connecting).rejects.toThrow('the replica stops');
 });
