@@ -17,7 +17,7 @@ import {
   type SendStream,
 } from '../wire/index.ts';
 import type { Identity } from './identity.ts';
-import type { Connection, ConnectionCall, Link } from './link.ts';
+import { type Connection, type ConnectionCall, callOn, type Link } from './link.ts';
 import { decodeHeader } from './messages.ts';
 
 export interface ForwardOptions {
@@ -91,7 +91,7 @@ function answerOf(
         else reject(new CallError(identity.statusFor(call, status)));
       },
     };
-    const upstream = connection.call(name, listener, identity.metadataOf(call));
+    const upstream = callOn(connection, name, listener, identity.metadataOf(call));
     upstream.write(request);
     upstream.end();
     call.onCancelled(() => {
@@ -136,7 +136,8 @@ function connect(
 ): void {
   const begin = (connection: Connection): void => {
     if (call.cancelled) return;
-    const upstream: ConnectionCall = connection.call(
+    const upstream: ConnectionCall = callOn(
+      connection,
       name,
       {
         message: (bytes) => {

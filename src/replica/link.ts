@@ -202,6 +202,17 @@ export class NoAnswerError extends CallError {
   }
 }
 
+/** Begins a call. Throws a CallError if the connection has closed since it was handed out. */
+export function callOn(
+  connection: Connection,
+  path: string,
+  listener: CallListener,
+  metadata: CallMetadata,
+): ConnectionCall {
+  if (!connection.isOpen) throw new CallError({ code: Status.unavailable, message: 'the connection is gone' });
+  return connection.call(path, listener, metadata);
+}
+
 /** Makes a unary call on this connection. Rejects with a CallError that has the server's status. */
 export function ask(
   connection: Connection,
@@ -225,7 +236,7 @@ export function ask(
         else reject(new CallError(status));
       },
     };
-    const call = connection.call(path, listener, metadata);
+    const call = callOn(connection, path, listener, metadata);
     const timer = clock.after(timeoutMs, () => {
       call.cancel();
       reject(new NoAnswerError(timeoutMs));

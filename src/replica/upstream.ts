@@ -6,7 +6,7 @@
 import { type Bytes, EMPTY_BYTES, ERRORS, Status } from '../base/index.ts';
 import { CallError, type CallListener, type CallMetadata } from '../wire/index.ts';
 import { Identity } from './identity.ts';
-import { ask, type Connection, type ConnectionCall, isAway, Link, type LinkOptions } from './link.ts';
+import { ask, type Connection, type ConnectionCall, callOn, isAway, Link, type LinkOptions } from './link.ts';
 import {
   type AnswerHeader,
   decodeHeader,
@@ -146,8 +146,7 @@ export class Upstream {
     listener: CallListener,
   ): Promise<ConnectionCall> {
     const metadata = new Map([...(await this.#signedIn(connection)), ['hasleader', 'true'], ...about]);
-    if (!connection.isOpen) throw new CallError({ code: Status.unavailable, message: 'the connection is gone' });
-    return connection.call(path, listener, metadata);
+    return callOn(connection, path, listener, metadata);
   }
 
   /** Forgets the token, because the upstream has refused it. */

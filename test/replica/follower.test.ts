@@ -1,7 +1,7 @@
 /** A replica takes revisions from its upstream no faster than its streams can send them, and stops at once. */
 
 import { expect, test } from 'vitest';
-import { EMPTY_BYTES, KEY_INFINITY } from '../../src/base/index.ts';
+import { EMPTY_BYTES, KEY_INFINITY, Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { Complaints } from '../../src/peer/index.ts';
 import { Arrivals } from '../../src/replica/arrivals.ts';
@@ -121,4 +121,20 @@ test('a connection that is made after the stop is closed', async () => {
   const connecting = link.connected();
   link.close();
   await expect(connecting).rejects.toThrow('the replica stops');
+});
+
+test('a member that goes away during a sign-in is unavailable', async () => {
+  let goesAway = false;
+  const upstream = scriptedUpstream(new SteppedClock(), {
+    signIn: (listener, connection) => {
+      if (goesAway) connection.close();
+      answer(listener, EMPTY_BYTES);
+    },
+    watch: () => undefined,
+    range: () => undefined,
+  });
+  await upstream.link.connected();
+  upstream.refused();
+  goesAway = true;
+  await expect(upstream.now()).rejects.toMatchObject({ status: { code: Status.unavailable } });
 });
