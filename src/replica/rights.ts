@@ -136,7 +136,7 @@ export class CallerRights {
     // The widest range comes first, the requested range last.
     const answer = answers.find(({ refusal }) => refusal === undefined) ?? answers.at(-1);
     if (answer === undefined) return;
-    const others = this.#known.filter((known) => !holds(answer.range, known.range));
+    const others = this.#known.filter((known) => !replaces(answer, known));
     this.#known = [answer, ...others.slice(0, RANGES_MAX - 1)];
   }
 }
@@ -247,6 +247,12 @@ export class Rights {
       return;
     }
   }
+}
+
+/** A permission replaces the answers within it. A refusal says nothing of those, but ends permissions around it. */
+function replaces(answer: Known, known: Known): boolean {
+  if (answer.refusal === undefined) return holds(answer.range, known.range);
+  return known.refusal === undefined ? holds(known.range, answer.range) : isSame(known.range, answer.range);
 }
 
 /** Returns the ranges to ask about: all keys, each prefix of the key that ends with '/', and the range itself. */

@@ -5,6 +5,7 @@ import { ERRORS, type ErrorCode, prefixEnd, Status } from '../../src/base/index.
 import { decodeRange } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { Identity } from '../../src/replica/identity.ts';
+import { EVERYTHING } from '../../src/replica/messages.ts';
 import { Permits } from '../../src/replica/permits.ts';
 import { CALLERS_MAX, FRESH_MS, RELIED_MS, Rights } from '../../src/replica/rights.ts';
 import { SplitWatch } from '../../src/replica/split-watch.ts';
@@ -232,4 +233,21 @@ test('a busy caller is moved once a second, and outlasts idle ones', () => {
   expect(moves).toBe(1);
   rights.caller('new', ALICE);
   expect(rights.caller('alice', ALICE)).toBe(alice);
+});
+
+test('a refusal of all keys does not refuse a permitted read beside it', async () => {
+  const { permits } = new World();
+  const reads = [{ key: '/app/x', end: undefined }, EVERYTHING].map((range) => permits.checkReading([range], CALL));
+  expect((await Promise.allSettled(reads)).map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
+});
+
+test('a revoked right does not come back with another refusal', async () => {
+  const world = new World();
+  await world.refusal('/app/x');
+  world.prefix = '/nothing/';
+  await world.pass(FRESH_MS);
+  const reads = [undefined, '/app/z'].map((end) => world.permits.checkReading([{ key: '/app/x', end }], CALL));
+  expect((await Promise.allSettled(reads)).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+  world.isAway = true;
+  await expect(world.refusal('/app/y')).rejects.toThrow('away');
 });
