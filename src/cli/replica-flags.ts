@@ -4,7 +4,6 @@
  */
 
 import { hostname } from 'node:os';
-import { parseArgs } from 'node:util';
 import { keyOf, messageOf } from '../base/index.ts';
 import type { Credentials } from '../replica/index.ts';
 import type { CredentialFiles, FlagFile } from '../tls/index.ts';
@@ -26,7 +25,7 @@ Upstream:
     Copy only keys that begin so. Calls for others are forwarded.
   --upstream-user ''
     Whom the replica signs in as, 'name' or 'name:password'. Needed where auth
-    is on; the user must be allowed to read what is copied.
+    is on; the user must be allowed to read all keys, also with --prefix.
   --upstream-password-file ''
     A file with the password of that user.
   --upstream-trusted-ca-file ''
@@ -114,20 +113,22 @@ export function sharedFlags(argv: readonly string[], environment: Environment): 
 
 /** Separates the replica's own flags from the others. */
 function separate(argv: readonly string[]): { own: ReadonlyMap<string, readonly string[]>; rest: readonly string[] } {
-  const options = Object.fromEntries(OWN_FLAGS.map((name) => [name, { type: 'string' } as const]));
-  // Like etcd's flags, these may begin with one dash.
-  const args = argv.map((word) => (/^-(?:upstream|prefix)/.test(word) ? `-${word}` : word));
-  const { tokens } = parseArgs({ args, options, strict: false, tokens: true });
   const own = new Map<string, readonly string[]>();
-  const taken = new Set<number>();
-  for (const token of tokens) {
-    if (token.kind !== 'option' || !OWN_FLAGS.some((name) => name === token.name)) continue;
-    if (token.value === undefined) throw new ConfigError(`flag needs an argument: --${token.name}`);
-    own.set(token.name, [...(own.get(token.name) ?? []), token.value]);
-    taken.add(token.index);
-    if (!token.inlineValue) taken.add(token.index + 1);
+  const rest: string[] = [];
+  const words = argv.values();
+  for (const word of words) {
+    // Like etcd's flags, these may begin with one dash.
+    const [, name, inline] = /^--?([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
+    const flag = OWN_FLAGS.find((one) => one === name);
+    if (flag === undefined) {
+      rest.push(word);
+      continue;
+    }
+    const value = inline ?? words.next().value;
+    if (value === undefined) throw new ConfigError(`flag needs an argument: --${flag}`);
+    own.set(flag, [...(own.get(flag) ?? []), value]);
   }
-  return { own, rest: argv.filter((_word, at) => !taken.has(at)) };
+  return { own, rest };
 }
 
 function endpointsOf(text: string): readonly string[] {

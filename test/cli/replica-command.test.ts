@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { replicaCommand } from '../../src/cli/replica-command.ts';
+import { readReplicaFlags } from '../../src/cli/replica-flags.ts';
 
 const RUNTIME = { node: 'v20.20.2', platform: 'linux', architecture: 'x64', version: '0.1.0', commit: undefined };
 const UPSTREAM = '--upstream=http://etcd-1:2379';
@@ -41,4 +42,11 @@ test.each([
   ],
 ])('%j is refused', async (argv, reason) => {
   expect(await refusal(...argv)).toContain(reason);
+});
+
+test('flags with one dash may stand in any order', () => {
+  const argv = ['-data-dir', 'd', '-upstream', 'etcd-1:2379', '-log-level=warn', '-prefix', '-prefixed'];
+  const { endpoints, prefixes, rest } = readReplicaFlags(argv, {}, () => '');
+  expect([endpoints, prefixes]).toEqual([['http://etcd-1:2379'], ['-prefixed']]);
+  expect(rest.slice(-3)).toEqual(['-data-dir', 'd', '-log-level=warn']);
 });
