@@ -1,8 +1,9 @@
 /** One member that runs inside of this process. */
 
 import type { Logger } from '../base/index.ts';
-import { Ending, runServer, type ServerConfig } from '../cli/index.ts';
+import { Ending, type Host, runServer, type ServerConfig } from '../cli/index.ts';
 import type { Node } from '../node/index.ts';
+import { holdDirectory } from './directories.ts';
 
 export class EmbeddedMember {
   readonly #ending: Ending;
@@ -26,7 +27,7 @@ export class EmbeddedMember {
       serving = resolve;
     });
     const host = { logger, env: {}, ending: this.#ending, booted, serving, handsOver, goesOn: true };
-    this.ended = runServer(config, host).then(
+    this.ended = runHolding(config, host).then(
       () => undefined,
       (error: unknown) => (error instanceof Error ? error : new Error(String(error))),
     );
@@ -37,5 +38,14 @@ export class EmbeddedMember {
 
   end(): void {
     this.#ending.end();
+  }
+}
+
+async function runHolding(config: ServerConfig, host: Host): Promise<void> {
+  const free = holdDirectory(config.dataDirectory);
+  try {
+    await runServer(config, host);
+  } finally {
+    free();
   }
 }

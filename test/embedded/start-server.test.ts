@@ -1,13 +1,14 @@
 /** Servers inside of a program: what they are given, what they leave alone, and what is left of them. */
 
 import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
+import { mkdir, symlink } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Client, connect, type TransportOptions, textOf } from '../../src/client/index.ts';
 import { type RunningServer, type ServerOptions, startServer } from '../../src/embedded/index.ts';
 import { takePorts } from '../support/ports.ts';
+import { runProgram } from '../support/run-program.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 
 function clientOf(options: TransportOptions): Client {
@@ -67,6 +68,18 @@ describe('a given directory', () => {
       await using server = await startServer({ dataDir, members });
       expect(await valueOf(server, 'a')).toBe('kept');
       expect(server.endpoints).toHaveLength(members);
+    });
+  });
+
+  test('is refused under another name, and stays locked against other processes after a refusal', async () => {
+    await withTemporaryDirectory(async (top) => {
+      await symlink(top, join(top, 'link'));
+      await using server = await startServer({ dataDir: join(top, 'link/data') });
+      await expect(startServer({ dataDir: server.dataDir })).rejects.toThrow('in use');
+      const opening = "new (require('classic-level').ClassicLevel)(process.argv[1]).open()";
+      const other = await runProgram(process.execPath, ['-e', opening, join(top, 'data/member/db')]);
+      expect(other.stderr).toContain('LEVEL_LOCKED');
+      await expect(startServer({ dataDir: join(top, 'data') })).rejects.toThrow('in use');
     });
   });
 
