@@ -85,7 +85,7 @@ async function policy(options: MemberTlsOptions, port: PortTlsConfig): Promise<P
   return {
     ownFiles,
     policy: {
-      credentials: credentials(options, `${port.side} port`, ownFiles ?? port.files),
+      credentials: credentials(options, `${port.side} port`, { ...port.files, ...ownFiles }),
       clock,
       // As in etcd, naming certificate authorities means that certificates are required.
       requireCertificate: port.certAuth || port.files.authorities !== undefined,
