@@ -3,11 +3,11 @@
  * cluster.
  */
 
-import { readdir, rm } from 'node:fs/promises';
+import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from '../base/index.ts';
 import { EtcdImport, RealClock, restoreSnapshot } from '../node/index.ts';
-import { LevelTables, NodeDisk, openDataDirectory } from '../storage/index.ts';
+import { errorCode, LevelTables, NodeDisk, openDataDirectory } from '../storage/index.ts';
 import { describedCluster } from './new-cluster.ts';
 import type { Note } from './note.ts';
 import { parse } from './parse.ts';
@@ -32,15 +32,17 @@ export async function restoreFile({ file, server, bump, checksHash, logger }: Re
   const config = configOf(server);
   const problem = bootstrapProblem(config);
   if (problem !== undefined) throw new Error(problem);
-  const { dataDirectory, walDirectory } = config;
-  const places = [await emptyPlace(dataDirectory, `data-dir "${dataDirectory}" not empty or could not be read`)];
-  if (walDirectory !== undefined) places.push(await emptyPlace(walDirectory, `wal-dir "${walDirectory}" exists`));
+  const { dataDirectory } = config;
+  await emptyPlaces(config);
   await withSnapshotFile(file, async (snapshot) => {
-    const hash = checksHash ? snapshot.checkHash() : Promise.resolve();
-    // Awaited below.
-    hash.catch(() => undefined);
-    logger.info('restoring snapshot', { path: file, 'data-dir': dataDirectory });
+    // Again, because a member may have started there while the file was unpacked.
+    const places = await emptyPlaces(config);
+    await reserve(dataDirectory);
     try {
+      const hash = checksHash ? snapshot.checkHash() : Promise.resolve();
+      // Awaited below.
+      hash.catch(() => undefined);
+      logger.info('restoring snapshot', { path: file, 'data-dir': dataDirectory });
       const restoring = restoreInto(config, snapshot, bump, logger);
       // If the file has changed, that says more than what followed from it.
       await Promise.allSettled([restoring]);
@@ -96,6 +98,24 @@ async function restoreInto(
 interface Place {
   readonly path: string;
   readonly isThere: boolean;
+}
+
+const notEmpty = (dataDirectory: string): string => `data-dir "${dataDirectory}" not empty or could not be read`;
+
+async function emptyPlaces({ dataDirectory, walDirectory }: ServerConfig): Promise<Place[]> {
+  const places = [await emptyPlace(dataDirectory, notEmpty(dataDirectory))];
+  if (walDirectory !== undefined) places.push(await emptyPlace(walDirectory, `wal-dir "${walDirectory}" exists`));
+  return places;
+}
+
+/** Only the restore that has made `member` may fill the directory, and empty it after a failure. */
+async function reserve(dataDirectory: string): Promise<void> {
+  const disk = new NodeDisk();
+  await disk.makeDirectory(dataDirectory);
+  await mkdir(join(dataDirectory, 'member'), { mode: 0o700 }).catch((error: unknown) => {
+    throw errorCode(error) === 'EEXIST' ? new Error(notEmpty(dataDirectory)) : error;
+  });
+  await disk.syncDirectory(dataDirectory);
 }
 
 /** Rejects with `refusal` if there is something in it. */

@@ -6,8 +6,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
+import { SnapshotFile } from '../../src/cli/snapshot-file.ts';
 import { restoreFile } from '../../src/cli/snapshot-restore.ts';
 import { snapshotStatus } from '../../src/cli/snapshot-status.ts';
 import { keysAt, restored, withSample } from '../support/restored-state.ts';
@@ -84,5 +85,30 @@ test('a directory is refused with what to do with it', async () => {
     await expect(snapshotStatus(directory, 'simple')).rejects.toThrow('is a directory. The database of an etcd is');
     await writeFile(join(directory, 'member', 'FORMAT'), 'watchraft 1\n');
     await expect(snapshotStatus(directory, 'simple')).rejects.toThrow('start that member with --force-new-cluster');
+  });
+});
+
+function restore(file: string, directory: string, bump = 0): Promise<void> {
+  onTestFinished(() => void vi.restoreAllMocks());
+  return restoreFile({ file, server: [`--data-dir=${directory}`], bump, checksHash: true, logger: SILENT_LOGGER });
+}
+
+test('a member that has started while the file was unpacked keeps its data', async () => {
+  await withSample(SAMPLES[0][1], async (file, directory) => {
+    vi.spyOn(SnapshotFile, 'open').mockImplementationOnce(async (path) => {
+      await mkdir(join(directory, 'member/wal'), { recursive: true });
+      return await SnapshotFile.open(path);
+    });
+    const refusal = await restore(file, directory).catch(String);
+    expect(await readdir(join(directory, 'member'))).toEqual(['wal']);
+    expect(refusal).toContain('not empty');
+  });
+});
+
+test('of two restores into one directory, one is refused and leaves the other alone', async () => {
+  await withSample(SAMPLES[0][1], async (file, directory) => {
+    const ends = await Promise.allSettled([restore(file, directory), restore(file, directory)]);
+    expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+    expect(await readFile(join(directory, 'member/FORMAT'), 'utf8')).toBe('watchraft 1\n');
   });
 });
