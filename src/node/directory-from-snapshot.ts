@@ -35,8 +35,9 @@ export interface Restored {
 /** Rejects with SnapshotDamagedError, or with the disk's error. The directory is unusable then. */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
   const { directory, stage, members, bump, clock } = options;
+  let staged: StagedSnapshot | undefined;
   try {
-    const staged = await stage(directory);
+    staged = await stage(directory);
     const { backend } = staged;
     let revision = backend.mark.currentRevision;
     if (bump > 0) {
@@ -51,9 +52,12 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     await staged.activate();
     await backend.close();
     await directory.restored();
-    return { revision };
-  } finally {
     await directory.wal.close();
     await directory.backend.close();
+    return { revision };
+  } catch (error) {
+    // The first error tells more than one of the closing.
+    await Promise.allSettled([staged?.discard(), directory.wal.close(), directory.backend.close()]);
+    throw error;
   }
 }

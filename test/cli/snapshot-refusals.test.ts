@@ -11,6 +11,8 @@ import { SILENT_LOGGER } from '../../src/base/index.ts';
 import { SnapshotFile } from '../../src/cli/snapshot-file.ts';
 import { restoreFile } from '../../src/cli/snapshot-restore.ts';
 import { snapshotStatus } from '../../src/cli/snapshot-status.ts';
+import { AppliedState } from '../../src/node/applied-state.ts';
+import { LevelTables } from '../../src/storage/index.ts';
 import { keysAt, restored, withSample } from '../support/restored-state.ts';
 
 const SAMPLES = [
@@ -110,5 +112,15 @@ test('of two restores into one directory, one is refused and leaves the other al
     const ends = await Promise.allSettled([restore(file, directory), restore(file, directory)]);
     expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
     expect(await readFile(join(directory, 'member/FORMAT'), 'utf8')).toBe('watchraft 1\n');
+  });
+});
+
+test('a restore that fails late closes its stores', async () => {
+  await withSample(SAMPLES[0][1], async (file, directory) => {
+    const opened = vi.spyOn(LevelTables.prototype, 'open');
+    vi.spyOn(AppliedState, 'load').mockRejectedValueOnce(new Error('no memory'));
+    await expect(restore(file, directory, 1)).rejects.toThrow('no memory');
+    expect(opened).toHaveBeenCalledTimes(2);
+    for (const { value } of opened.mock.settledResults) expect(() => value.get('a')).toThrow('not open');
   });
 });
