@@ -43,7 +43,7 @@ export async function restoreFile({ file, server, bump, checksHash, logger }: Re
       // Awaited below.
       hash.catch(() => undefined);
       logger.info('restoring snapshot', { path: file, 'data-dir': dataDirectory });
-      const restoring = restoreInto(config, snapshot, bump, logger);
+      const restoring = restoreInto(config, snapshot, hash, bump, logger);
       // If the file has changed, that says more than what followed from it.
       await Promise.allSettled([restoring]);
       await hash;
@@ -65,6 +65,7 @@ export async function restoreFile({ file, server, bump, checksHash, logger }: Re
 async function restoreInto(
   config: ServerConfig,
   snapshot: SnapshotFile,
+  checked: Promise<void>,
   bump: number,
   logger: Logger,
 ): Promise<number> {
@@ -86,6 +87,7 @@ async function restoreInto(
     directory,
     stage: () =>
       imported === undefined ? directory.stageSnapshot(snapshot.chunks()) : directory.stageImport(imported),
+    checked,
     members: firstMembers,
     bump,
     clock,

@@ -22,6 +22,8 @@ export interface RestoreOptions {
   readonly directory: DataDirectory;
   /** Writes the state from its source beside the empty store. */
   readonly stage: (directory: DataDirectory) => Promise<StagedSnapshot>;
+  /** Resolves when the source is known to be whole. No member can start in the directory before. */
+  readonly checked: Promise<void>;
   readonly members: readonly ClusterMember[];
   /** Raises the revision by this, and compacts everything before; 0: neither. */
   readonly bump: number;
@@ -34,7 +36,7 @@ export interface Restored {
 
 /** Rejects with SnapshotDamagedError, or with the disk's error. The directory is unusable then. */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
-  const { directory, stage, members, bump, clock } = options;
+  const { directory, stage, checked, members, bump, clock } = options;
   let staged: StagedSnapshot | undefined;
   try {
     staged = await stage(directory);
@@ -49,6 +51,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     backend.putState(CONFIGURATION_STATE, encodeConfiguration(configurationOf(members.map(({ id }) => raftId(id)))));
     backend.commit(backend.applied);
     await backend.checkpoint();
+    await checked;
     await staged.activate();
     await backend.close();
     await directory.restored();

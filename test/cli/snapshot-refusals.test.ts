@@ -12,7 +12,7 @@ import { SnapshotFile } from '../../src/cli/snapshot-file.ts';
 import { restoreFile } from '../../src/cli/snapshot-restore.ts';
 import { snapshotStatus } from '../../src/cli/snapshot-status.ts';
 import { AppliedState } from '../../src/node/applied-state.ts';
-import { LevelTables } from '../../src/storage/index.ts';
+import { LevelTables, NodeDisk } from '../../src/storage/index.ts';
 import { keysAt, restored, withSample } from '../support/restored-state.ts';
 
 const SAMPLES = [
@@ -122,5 +122,16 @@ test('a restore that fails late closes its stores', async () => {
     await expect(restore(file, directory, 1)).rejects.toThrow('no memory');
     expect(opened).toHaveBeenCalledTimes(2);
     for (const { value } of opened.mock.settledResults) expect(() => value.get('a')).toThrow('not open');
+  });
+});
+
+test('the directory is never marked as restored if the hash is wrong', async () => {
+  await withSample(SAMPLES[0][1], async (file, directory) => {
+    const whole = await readFile(file);
+    await writeFile(file, changed(whole, whole.length - 1));
+    const renamed = vi.spyOn(NodeDisk.prototype, 'rename');
+    await expect(restore(file, directory)).rejects.toThrow('has changed since it was saved');
+    // The first FORMAT says that a restore is under way.
+    expect(renamed.mock.calls.filter(([, to]) => to.endsWith('/FORMAT'))).toHaveLength(1);
   });
 });
