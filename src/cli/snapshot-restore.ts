@@ -123,7 +123,7 @@ async function reserve(dataDirectory: string): Promise<void> {
 /** Rejects with `refusal` if there is something in it. */
 async function emptyPlace(path: string, refusal: string): Promise<Place> {
   try {
-    if ((await readdir(path)).length > 0) throw new Error(refusal);
+    if ((await namesIn(path)).length > 0) throw new Error(refusal);
     return { path, isThere: true };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { path, isThere: false };
@@ -131,9 +131,13 @@ async function emptyPlace(path: string, refusal: string): Promise<Place> {
   }
 }
 
+/** A new ext4 volume has lost+found, which belongs to root. */
+const namesIn = async (path: string): Promise<string[]> =>
+  (await readdir(path)).filter((name) => name !== 'lost+found');
+
 async function emptyAgain({ path, isThere }: Place): Promise<void> {
   if (!isThere) return await rm(path, { recursive: true, force: true });
-  for (const name of await readdir(path)) await rm(join(path, name), { recursive: true, force: true });
+  for (const name of await namesIn(path)) await rm(join(path, name), { recursive: true, force: true });
 }
 
 function configOf(flags: readonly string[]): ServerConfig {

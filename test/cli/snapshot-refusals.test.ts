@@ -135,3 +135,13 @@ test('the directory is never marked as restored if the hash is wrong', async () 
     expect(renamed.mock.calls.filter(([, to]) => to.endsWith('/FORMAT'))).toHaveLength(1);
   });
 });
+
+test('a new volume counts as empty, and keeps its lost+found', async () => {
+  await withSample(SAMPLES[0][1], async (file, directory) => {
+    await mkdir(join(directory, 'lost+found'), { recursive: true });
+    await writeFile(`${file}.cut`, (await readFile(file)).subarray(0, -32));
+    await expect(restore(`${file}.cut`, directory)).rejects.toThrow('missing hash');
+    expect(await readdir(directory)).toEqual(['lost+found']);
+    await restored(file, directory, ({ store }) => expect(keysAt(store)).toHaveLength(27));
+  });
+});
