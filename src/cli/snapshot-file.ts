@@ -9,8 +9,8 @@
  */
 
 import { once } from 'node:events';
-import { existsSync, readSync } from 'node:fs';
-import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
+import { existsSync, readSync, rmSync } from 'node:fs';
+import { type FileHandle, mkdtemp, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -256,17 +256,15 @@ async function* copyOf(path: string): AsyncIterable<Bytes> {
 /** A file that has no name any more, written by `fill`. Closes `given` if that succeeds. */
 async function replaced(given: FileHandle, fill: (file: FileHandle) => Promise<void>): Promise<FileHandle> {
   const directory = await mkdtemp(join(tmpdir(), 'watchraft-'));
+  const file = await open(join(directory, 'snapshot'), 'wx+').finally(() =>
+    rmSync(directory, { recursive: true, force: true }),
+  );
   try {
-    const file = await open(join(directory, 'snapshot'), 'wx+');
-    try {
-      await fill(file);
-    } catch (error) {
-      await file.close();
-      throw error;
-    }
-    await given.close();
-    return file;
-  } finally {
-    await rm(directory, { recursive: true, force: true });
+    await fill(file);
+  } catch (error) {
+    await file.close();
+    throw error;
   }
+  await given.close();
+  return file;
 }

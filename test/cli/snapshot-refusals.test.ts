@@ -2,8 +2,8 @@
  * Files that are no snapshot, or not any more: one line says what is wrong, and nothing of a data directory is left.
  */
 
-import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { existsSync, readdirSync } from 'node:fs';
+import { type FileHandle, mkdir, open, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -143,5 +143,22 @@ test('a new volume counts as empty, and keeps its lost+found', async () => {
     await expect(restore(`${file}.cut`, directory)).rejects.toThrow('missing hash');
     expect(await readdir(directory)).toEqual(['lost+found']);
     await restored(file, directory, ({ store }) => expect(keysAt(store)).toHaveLength(27));
+  });
+});
+
+test('a file has no name while it is unpacked, so an interrupted command leaves no copy', async () => {
+  await withSample(SAMPLES[0][1], async (file, directory) => {
+    await writeFile(file, gzipSync(await readFile(file)));
+    await mkdir(directory);
+    vi.stubEnv('TMPDIR', directory);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    await using handle = await open(file);
+    let names: string[] | undefined;
+    vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'writeFile').mockImplementationOnce(() => {
+      names = readdirSync(directory);
+      throw new Error('interrupted');
+    });
+    await expect(restore(file, `${directory}-data`)).rejects.toThrow('cannot be unpacked');
+    expect(names).toEqual([]);
   });
 });
