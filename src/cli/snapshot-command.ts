@@ -10,6 +10,7 @@
 
 import { parseArgs } from 'node:util';
 import { type Logger, messageOf } from '../base/index.ts';
+import { parseValue } from './flag-value.ts';
 import { restoreFile } from './snapshot-restore.ts';
 import { snapshotStatus } from './snapshot-status.ts';
 
@@ -45,6 +46,10 @@ export interface CommandIo {
 
 /** `argv` begins after the word `snapshot`. Resolves to the exit code. */
 export async function snapshotCommand(argv: readonly string[], { logger, out, err }: CommandIo): Promise<number> {
+  if (argv.includes('--help') || argv.includes('-h')) {
+    out(SNAPSHOT_USAGE);
+    return 0;
+  }
   try {
     const { verb, file, values, server } = read(argv);
     if (verb === 'restore') await restoreFile({ file, server, logger, ...restoreOptions(values) });
@@ -67,7 +72,9 @@ const SERVER_FLAGS = [
   'initial-advertise-peer-urls',
 ] as const;
 
-type Values = Readonly<Record<string, string | boolean | undefined>>;
+const SWITCH = /^--(?:mark-compacted|skip-hash-check)$/;
+
+type Values = Readonly<Record<string, string | undefined>>;
 
 interface Line {
   readonly verb: 'status' | 'restore';
@@ -80,7 +87,8 @@ interface Line {
 function read(argv: readonly string[]): Line {
   const text = { type: 'string' } as const;
   const { values, positionals } = parseArgs({
-    args: [...argv],
+    // etcdutl takes -w=json, and a switch with a value or without. parseArgs has neither.
+    args: argv.map((word) => word.replace(/^-w=/, '--write-out=').replace(SWITCH, '$&=true')),
     allowPositionals: true,
     options: {
       'data-dir': text,
@@ -90,8 +98,8 @@ function read(argv: readonly string[]): Line {
       'initial-cluster-token': text,
       'initial-advertise-peer-urls': text,
       'bump-revision': text,
-      'mark-compacted': { type: 'boolean' },
-      'skip-hash-check': { type: 'boolean' },
+      'mark-compacted': text,
+      'skip-hash-check': text,
       // A flag of etcdutl without effect: the file is read in pieces, not mapped into memory.
       'initial-memory-map-size': text,
       'write-out': { type: 'string', short: 'w' },
@@ -104,18 +112,26 @@ function read(argv: readonly string[]): Line {
   return { verb, file, values, server };
 }
 
-function formatOf(text: string | boolean | undefined): (typeof FORMATS)[number] {
+function formatOf(text: string | undefined): (typeof FORMATS)[number] {
   const format = FORMATS.find((known) => known === (text ?? 'simple'));
   if (format === undefined) throw new UsageError(`unknown output format '${String(text)}'`);
   return format;
 }
 
 function restoreOptions(values: Values): { bump: number; checksHash: boolean } {
-  const text = String(values['bump-revision'] ?? '0');
+  const text = values['bump-revision'] ?? '0';
   const bump = Number(text);
   if (!/^\d{1,15}$/.test(text)) throw new UsageError(`--bump-revision: a number of revisions is wanted, not '${text}'`);
-  if (bump > 0 !== (values['mark-compacted'] === true)) {
+  if (bump > 0 !== isOn(values, 'mark-compacted')) {
     throw new UsageError('--bump-revision and --mark-compacted go together: what lies between must not be read');
   }
-  return { bump, checksHash: values['skip-hash-check'] !== true };
+  return { bump, checksHash: !isOn(values, 'skip-hash-check') };
+}
+
+function isOn(values: Values, name: string): boolean {
+  try {
+    return parseValue({ type: 'boolean' }, values[name] ?? 'false') === true;
+  } catch (error) {
+    throw new UsageError(`--${name}: ${messageOf(error)}`, { cause: error });
+  }
 }

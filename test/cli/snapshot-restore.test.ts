@@ -1,7 +1,10 @@
 /** Files that were saved once restore for ever. */
 
+import { stat, truncate } from 'node:fs/promises';
 import { compare } from 'bcryptjs';
 import { expect, test } from 'vitest';
+import { SILENT_LOGGER } from '../../src/base/index.ts';
+import { SNAPSHOT_USAGE, snapshotCommand } from '../../src/cli/snapshot-command.ts';
 import { hashKvAt, keysAt, restored, withSample } from '../support/restored-state.ts';
 
 /**
@@ -46,4 +49,25 @@ test('a snapshot in the first format restores whole: history, leases, users and 
       expect(await compare('the-password-of-ada', auth.user('ada')?.passwordHash ?? '')).toBe(true);
     }),
   );
+});
+
+async function command(...argv: string[]): Promise<[code: number, text: string]> {
+  const said: string[] = [];
+  const say = (text: string): void => void said.push(text);
+  return [await snapshotCommand(argv, { logger: SILENT_LOGGER, out: say, err: say }), said.join('')];
+}
+
+test('switches take a value, as those of etcdutl do', async () => {
+  await withSample(FORMAT_1, async (file, directory) => {
+    await truncate(file, (await stat(file)).size - 32);
+    const line = ['restore', file, `--data-dir=${directory}`, '--mark-compacted=false'];
+    expect(await command(...line, '--skip-hash-check=false')).toEqual([1, expect.stringContaining('missing hash')]);
+    expect(await command(...line, '--skip-hash-check=maybe')).toEqual([128, expect.stringContaining('true or false')]);
+    expect(await command(...line, '--skip-hash-check=true')).toEqual([0, '']);
+    expect(await command('status', file, '-w=json')).toEqual([0, expect.stringContaining('"revision":15')]);
+  });
+});
+
+test.each(['--help', 'restore -h'])('snapshot %s is no error', async (line) => {
+  expect(await command(...line.split(' '))).toEqual([0, SNAPSHOT_USAGE]);
 });
