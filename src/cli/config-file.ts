@@ -17,6 +17,7 @@
 
 import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
+import { messageOf } from '../base/index.ts';
 import { sizeHint } from './amount.ts';
 import { flagOfKey, isGroup, withMeaning } from './config-keys.ts';
 import type { Flag, FlagType } from './flag.ts';
@@ -86,7 +87,9 @@ function parsed(path: string, given: string): Content {
   const text = given.replaceAll(/\r\n?/g, '\n').replaceAll(/^(\s*[\w-]+:)\u00A0+/gm, '$1 ');
   const isJson = /^\s*\{/.test(text);
   // Loaded only here: its many files would delay every start.
-  const { isMap, isNode, isScalar, LineCounter, parseDocument } = createRequire(import.meta.url)('yaml') as typeof Yaml;
+  const { isMap, isNode, isScalar, LineCounter, parseDocument, visit } = createRequire(import.meta.url)(
+    'yaml',
+  ) as typeof Yaml;
   const lineCounter = new LineCounter();
   const document = parseDocument(isJson ? text.replaceAll(/^\s*\/\/.*/gm, '') : text, {
     schema: 'failsafe',
@@ -103,6 +106,12 @@ function parsed(path: string, given: string): Content {
       cause: error,
     });
   }
+  visit(document, {
+    Alias(_, alias) {
+      if (alias.resolve(document) !== undefined) return;
+      throw new ConfigError(`${path}: line ${lineCounter.linePos(alias.range?.[0] ?? 0).line}: ${CAUSES.BAD_ALIAS}`);
+    },
+  });
   const seen = new Set<string>();
   const repeated = new Set<string>();
   for (const { key } of isMap(document.contents) ? document.contents.items : []) {
@@ -115,7 +124,11 @@ function parsed(path: string, given: string): Content {
     const at = isNode(node) ? node.range?.[0] : undefined;
     return at === undefined ? '' : `: line ${lineCounter.linePos(at).line}`;
   };
-  return { content: document.toJS() as unknown, repeated: [...repeated], lineOf };
+  try {
+    return { content: document.toJS() as unknown, repeated: [...repeated], lineOf };
+  } catch (cause) {
+    throw new ConfigError(`${path}: ${messageOf(cause)}`, { cause });
+  }
 }
 
 function mappingOf(place: string, problem: string, value: unknown): Mapping {

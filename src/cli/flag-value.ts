@@ -51,7 +51,7 @@ function known<T>(value: T | undefined, wanted: string): T {
   return value;
 }
 
-const INTEGER = /^(?<sign>[+-]?)(?<digits>0[xX][0-9a-fA-F_]+|0[bB][01_]+|0[oO]?[0-7_]*|[1-9][0-9_]*)$/;
+const INTEGER = /^(?<sign>[+-]?)(?!0[xXbBoO]_*$)(?<digits>0[xX][0-9a-fA-F_]+|0[bB][01_]+|0[oO]?[0-7_]*|[1-9][0-9_]*)$/;
 
 /** What amounts with a unit count, by the form of the flag. */
 const COUNTS: Partial<Record<FlagForm, (text: string) => number | undefined>> = {

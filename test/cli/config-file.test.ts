@@ -75,6 +75,9 @@ test.each([
   ],
   ['name: [a]', 'c.yml: line 1: invalid value for name: must be text, not ["a"].'],
   ['ETCD_NAME=n1', "c.yml: must be a mapping of flags, with lines such as 'name: n1'."],
+  ['name: n1\nhost-whitelist: *.example.org', "c.yml: line 2: a value that begins with * needs quotes: '*'."],
+  ['peer-transport-security:\n  <<: tls', 'c.yml: Merge sources must be maps or map aliases.'],
+  ['max-txn-ops: 0o', 'c.yml: line 1: invalid value for max-txn-ops: must be a whole number from 0, not "0o".'],
   ['cors: *', "c.yml: line 1: a value that begins with * needs quotes: '*'."],
   ['name: n1\n---\nname: n2', 'c.yml: line 2: a second document begins, but only one is read.'],
   [
