@@ -87,9 +87,7 @@ function parsed(path: string, given: string): Content {
   const text = given.replaceAll(/\r\n?/g, '\n').replaceAll(/^(\s*[\w-]+:)\u00A0+/gm, '$1 ');
   const isJson = /^\s*\{/.test(text);
   // Loaded only here: its many files would delay every start.
-  const { isMap, isNode, isScalar, LineCounter, parseDocument, visit } = createRequire(import.meta.url)(
-    'yaml',
-  ) as typeof Yaml;
+  const { isNode, isScalar, LineCounter, parseDocument, visit } = createRequire(import.meta.url)('yaml') as typeof Yaml;
   const lineCounter = new LineCounter();
   const document = parseDocument(isJson ? text.replaceAll(/^\s*\/\/.*/gm, '') : text, {
     schema: 'failsafe',
@@ -106,19 +104,21 @@ function parsed(path: string, given: string): Content {
       cause: error,
     });
   }
+  const repeated = new Set<string>();
   visit(document, {
     Alias(_, alias) {
       if (alias.resolve(document) !== undefined) return;
       throw new ConfigError(`${path}: line ${lineCounter.linePos(alias.range?.[0] ?? 0).line}: ${CAUSES.BAD_ALIAS}`);
     },
+    Map(_, { items }) {
+      const seen = new Set<string>();
+      for (const { key } of items) {
+        if (!isScalar(key) || typeof key.value !== 'string') continue;
+        if (seen.has(key.value)) repeated.add(key.value);
+        seen.add(key.value);
+      }
+    },
   });
-  const seen = new Set<string>();
-  const repeated = new Set<string>();
-  for (const { key } of isMap(document.contents) ? document.contents.items : []) {
-    const name = isScalar(key) ? String(key.value) : '';
-    if (seen.has(name)) repeated.add(name);
-    seen.add(name);
-  }
   const lineOf = (keys: readonly string[]): string => {
     const node = document.getIn(keys, true);
     const at = isNode(node) ? node.range?.[0] : undefined;

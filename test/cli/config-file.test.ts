@@ -197,3 +197,10 @@ test('an empty configuration file causes a warning', () => {
     );
   }
 });
+
+test('a key that a group has twice causes a warning, too', () => {
+  const text = 'client-transport-security:\n  client-cert-auth: true\n  client-cert-auth: false';
+  expect(serve(['--config-file=c.yml'], fromFile(text)).notes.slice(1)).toEqual([
+    'warn: the config file has keys more than once: the last counts {"path":"c.yml","keys":["client-cert-auth"]}',
+  ]);
+});
