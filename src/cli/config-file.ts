@@ -18,7 +18,7 @@
 import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
 import { messageOf } from '../base/index.ts';
-import { sizeHint } from './amount.ts';
+import { sizeHint, wholeNumber } from './amount.ts';
 import { flagOfKey, isGroup, withMeaning } from './config-keys.ts';
 import type { Flag, FlagType } from './flag.ts';
 import { ConfigError, type Note } from './note.ts';
@@ -85,7 +85,7 @@ function parsed(path: string, given: string): Content {
   // YAML also accepts a single CR as a line end, which the parser does not know: a comment in the first line would hide
   // the whole file. Text copied from a web page may have a no-break space after its keys.
   const text = given.replaceAll(/\r\n?/g, '\n').replaceAll(/^(\s*[\w-]+:)\u00A0+/gm, '$1 ');
-  const isJson = /^\s*\{/.test(text);
+  const isJson = /^\s*(?:\{|\/\/)/.test(text);
   // Loaded only here: its many files would delay every start.
   const { isNode, isScalar, LineCounter, parseDocument, visit } = createRequire(import.meta.url)('yaml') as typeof Yaml;
   const lineCounter = new LineCounter();
@@ -150,8 +150,8 @@ function set(place: string, key: string, flag: Flag, value: unknown, settings: S
     new ConfigError(`${place}: invalid value for ${key}: ${why}`, { cause });
   if (text === undefined) throw problem(`must be text, not ${JSON.stringify(value)}`);
   if (text.includes('\uFFFD')) throw problem('has characters that are not UTF-8: save the file as UTF-8');
-  // Empty quotes are a string, but not a number.
-  if (text === '' && flag.type !== 'string') return;
+  // Empty quotes are a string, but neither a number nor a choice.
+  if (text === '' && (flag.type !== 'string' || flag.choices !== undefined)) return;
   try {
     settings.set(flag, text, 'file');
   } catch (error) {
@@ -166,10 +166,13 @@ function set(place: string, key: string, flag: Flag, value: unknown, settings: S
 function textOf({ type, form }: Flag, value: unknown): string | undefined {
   if (form === 'pairs') return pairsOf(value);
   if (form === 'json' && typeof value === 'object') return JSON.stringify(value, (_, inner: unknown) => jsonOf(inner));
-  if (Array.isArray(value) && (type === 'list' || type === 'urls')) return value.map(String).join(',');
+  if (Array.isArray(value) && (type === 'list' || type === 'urls'))
+    return value.filter((entry) => entry !== null).join(',');
   if (typeof value !== 'string') return undefined;
   const text = unquoted(value);
-  return type === 'duration' && /^[\d_]+(?:\.0+)?$/.test(text) ? `${text.replaceAll('_', '')}ns` : text;
+  if (type !== 'duration') return text;
+  const number = String(wholeNumber(text) ?? text);
+  return /^[\d_]+(?:\.0+)?$/.test(number) ? `${number.replaceAll('_', '')}ns` : text;
 }
 
 /** 'n1=http://a:2380,n2=http://b:2380' for a list or a mapping of them, too. */

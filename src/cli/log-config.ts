@@ -22,7 +22,7 @@ export function logConfig(settings: Settings): LogConfig {
   // capnslog is etcd 3.4's older format.
   if (logger !== 'zap' && logger !== 'capnslog') throw new ConfigError(`unknown logger option "${logger}"`);
   const level = settings.boolean('debug') ? 'debug' : levelOf(settings.text('log-level'));
-  const format = settings.text('log-format').toLowerCase();
+  const format = settings.text('log-format').toLowerCase() || 'json';
   if (format !== 'json' && format !== 'console') throw new ConfigError(`unknown log format: ${format}`);
   const outputs = settings.names('log-outputs');
   if (outputs.length > 1 && outputs.includes('default')) {

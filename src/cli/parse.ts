@@ -18,6 +18,7 @@ import { variableOf } from './flag-table.ts';
 import { ConfigError, type Note } from './note.ts';
 import { configOf, type ServerConfig } from './server-config.ts';
 import { Settings } from './settings.ts';
+import { unquoted } from './unquoted.ts';
 import { helpText, type Runtime, USAGE, versionText } from './usage.ts';
 
 export type Parsed =
@@ -72,7 +73,7 @@ export function parse(
   }
   const notes: Note[] = [];
   try {
-    const path = settings.text('config-file') || environment[variableOf('config-file')] || '';
+    const path = settings.text('config-file') || unquoted(environment[variableOf('config-file')] ?? '');
     const sources = path === '' ? fromFlags(settings, environment, notes) : fromFile(path, readFile, notes);
     const { config, notes: more } = path === '' ? configured(sources) : naming(path, () => configured(sources));
     return { kind: 'serve', config, notes: [...notes, ...more] };

@@ -288,7 +288,7 @@ export function parseInitialCluster(text: string): InitialMember[] {
 }
 
 function autoCompaction(settings: Settings): AutoCompactionConfig | undefined {
-  const mode = settings.text('auto-compaction-mode').toLowerCase();
+  const mode = settings.text('auto-compaction-mode').toLowerCase() || 'periodic';
   const retention = settings.text('auto-compaction-retention') || '0';
   if (mode !== 'periodic' && mode !== 'revision') throw new ConfigError(`unknown auto-compaction-mode "${mode}"`);
   const count = /^\d+$/.test(retention) ? Number(retention) : undefined;

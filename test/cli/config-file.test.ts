@@ -204,3 +204,18 @@ test('a key that a group has twice causes a warning, too', () => {
     'warn: the config file has keys more than once: the last counts {"path":"c.yml","keys":["client-cert-auth"]}',
   ]);
 });
+
+test.each([
+  ["initial-cluster-state: ''\nlog-format: ''\nauto-compaction-mode: ''", ''],
+  ['watch-progress-notify-interval: 5e+09', 'watch-progress-notify-interval: 5s'],
+  ['log-outputs:\n  - stderr\n  -', 'log-outputs: stderr'],
+  ['// n1\n{"name": "n1"}', 'name: n1'],
+])('a template may write %j', (text, meant) => {
+  const configOf = (file: string): unknown => serve(['--config-file=c.yml'], fromFile(file)).config;
+  expect(configOf(text)).toEqual(configOf(meant));
+});
+
+test('the variable for the file may have quotes and a line end, as all others', () => {
+  const environment = { ETCD_CONFIG_FILE: '"c.yml"\r' };
+  expect(serve([], { environment, ...fromFile('name: n1') }).config.name).toBe('n1');
+});
