@@ -137,7 +137,7 @@ export function configOf(settings: Settings): { config: ServerConfig; notes: Not
       ...pings(settings.number('grpc-keepalive-interval'), settings.number('grpc-keepalive-timeout')),
     },
     autoCompaction: autoCompaction(settings),
-    corruptCheckMs: settings.number('corrupt-check-time'),
+    corruptCheckMs: Math.max(0, settings.number('corrupt-check-time')),
     compactionBatchRevisionsMax: atLeast(settings, 'compaction-batch-limit', 0) || COMPACTION_BATCH_DEFAULT,
     compactionPauseMs: Math.max(0, settings.number('compaction-sleep-interval')),
     watchProgressMs: progressInterval(settings.number('watch-progress-notify-interval')),

@@ -313,7 +313,7 @@ test('an empty value means the default where it does in etcd', () => {
     'self-signed-cert-validity',
   ];
   expect(serve(zero.map((name) => `--${name}=0`)).config).toEqual(serve([]).config);
-  const less = ['compaction-sleep-interval', 'watch-progress-notify-interval'];
+  const less = ['compaction-sleep-interval', 'corrupt-check-time', 'watch-progress-notify-interval'];
   expect(serve(less.map((name) => `--${name}=-1s`)).config).toEqual(serve([]).config);
 });
 
