@@ -24,7 +24,8 @@ export function logConfig(settings: Settings): LogConfig {
   const level = settings.boolean('debug') ? 'debug' : levelOf(settings.text('log-level'));
   const format = settings.text('log-format').toLowerCase() || 'json';
   if (format !== 'json' && format !== 'console') throw new ConfigError(`unknown log format: ${format}`);
-  const outputs = settings.names('log-outputs');
+  // systemd puts a service's stderr into the journal.
+  const outputs = settings.names('log-outputs').map((name) => (name === 'systemd/journal' ? 'stderr' : name));
   if (outputs.length > 1 && outputs.includes('default')) {
     throw new ConfigError('multi logoutput for "default" is not supported yet');
   }
@@ -63,7 +64,9 @@ function rotation(settings: Settings, outputs: readonly string[]): LogRotation |
 function optionsOf(text: string): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(text);
-    if (typeof value === 'object' && value !== null) return value as Record<string, unknown>;
+    if (typeof value === 'object' && value !== null) {
+      return Object.fromEntries(Object.entries(value).map(([name, option]) => [name.toLowerCase(), option]));
+    }
   } catch (error) {
     throw new ConfigError(`--log-rotation-config-json is no JSON: ${text}`, { cause: error });
   }

@@ -513,3 +513,12 @@ test('browsers may use the advertised and the listed host names', () => {
     new Set(['etcd.example', 'a.example', '*']),
   );
 });
+
+test("systemd's journal is no file", () => {
+  expect(serve(['--log-outputs=systemd/journal,stderr']).config.log.outputs).toEqual(['stderr']);
+});
+
+test('the options of log rotation may be in any case, as in etcd', () => {
+  const flags = ['--enable-log-rotation', '--log-outputs=/l', '--log-rotation-config-json={"maxBackups":3,"MaxAge":7}'];
+  expect(serve(flags).config.log.rotation).toMatchObject({ filesMax: 3, daysMax: 7 });
+});
