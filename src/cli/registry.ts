@@ -20,6 +20,9 @@ import type { OwnMember } from './srv-records.ts';
 /** Pause between two looks at the registry. */
 const LOOK_MS = 1000;
 
+/** Waiting does not help against these. */
+const REFUSALS: ReadonlySet<ClientError['code']> = new Set(['authFailed', 'permissionDenied', 'userEmpty']);
+
 export interface RegistryOptions {
   readonly discovery: ClusterDiscovery;
   readonly own: OwnMember;
@@ -49,6 +52,9 @@ export async function membersInRegistry(options: RegistryOptions): Promise<reado
       state = `${found.present} of ${found.size} members have come`;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
+      if (REFUSALS.has(error.code)) {
+        throw new Error(`the registry refuses this member, check --discovery-user: ${error.message}`, { cause: error });
+      }
       state = `the registry does not answer: ${error.message}`;
     }
     if (state !== said)
