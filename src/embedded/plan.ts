@@ -1,7 +1,7 @@
 /** The options of each member of an embedded server: its name, its directory, its addresses. */
 
 import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { errorCode } from '../storage/index.ts';
 import { wrongOption } from './options.ts';
 import { type HeldPorts, reachable } from './ports.ts';
@@ -53,7 +53,7 @@ export async function plansOf(options: ServerOptions, dataDir: string, ports: He
 const namesOf = (members: number): string[] => Array.from({ length: members }, (_, at) => `n${at + 1}`);
 
 async function planOf(flags: FlagOptions, dataDir: string, ports: HeldPorts): Promise<MemberPlan> {
-  const { listenMetricsUrls = [], listenClientHttpUrls = [] } = flags;
+  const { walDir, listenMetricsUrls = [], listenClientHttpUrls = [] } = flags;
   const isSecure = flags.certFile !== undefined || flags.autoTls === true;
   const isSecureForPeers = flags.peerCertFile !== undefined || flags.peerAutoTls === true;
   const { listenClientUrls = anywhere(isSecure), listenPeerUrls = anywhere(isSecureForPeers) } = flags;
@@ -70,6 +70,8 @@ async function planOf(flags: FlagOptions, dataDir: string, ports: HeldPorts): Pr
   return {
     ...flags,
     dataDir,
+    // The program may change its working directory.
+    walDir: typeof walDir === 'string' && walDir !== '' ? resolve(walDir) : walDir,
     listenClientUrls: clientUrls,
     listenPeerUrls: peerUrls,
     listenMetricsUrls: await filled('listenMetricsUrls', listenMetricsUrls),

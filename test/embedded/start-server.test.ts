@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Client, connect, type TransportOptions, textOf } from '../../src/client/index.ts';
 import { type RunningServer, type ServerOptions, startServer } from '../../src/embedded/index.ts';
+import { plansOf } from '../../src/embedded/plan.ts';
+import { HeldPorts } from '../../src/embedded/ports.ts';
 import { takePorts } from '../support/ports.ts';
 import { runProgram } from '../support/run-program.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
@@ -114,6 +116,12 @@ describe('options', () => {
     expect((await client.memberList()).members).toMatchObject([{ name: 'own', clientUrls: server.endpoints }]);
     const two = [1, 2].map((n) => ({ kind: 'put', key: `k${n}`, value: '', options: {} }) as const);
     await expect(client.txn({ success: two })).rejects.toMatchObject({ code: 'tooManyOps' });
+  });
+
+  test('the log stays where it is if the program changes its working directory', async () => {
+    const ports = new HeldPorts();
+    onTestFinished(() => ports.close());
+    expect(await plansOf({ walDir: 'log' }, '/nowhere', ports)).toMatchObject([{ walDir: join(process.cwd(), 'log') }]);
   });
 
   test('lists are text or arrays', async () => {
