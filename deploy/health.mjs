@@ -21,6 +21,7 @@ import { parseArgs } from 'node:util';
 
 const ANSWER_WITHIN_MS = 3000;
 const ASK_EVERY_MS = 250;
+const RUNTIME = /(?:^|\/)(?:node|deno|bun)[^/]*$/;
 
 const { values, positionals } = parseArgs({
   options: { wait: { type: 'string' }, pid: { type: 'string' } },
@@ -38,7 +39,8 @@ function runningMember() {
       try {
         const words = wordsOf(pid, 'cmdline');
         const at = words.findIndex((word) => /(?:^|\/)(?:cli\/main\.js|watchraft)$/.test(word));
-        if (at < 0 || words[at + 1] === 'snapshot') continue;
+        // Other programs have the word, too: journalctl -u watchraft, sudo -u watchraft.
+        if (at < 0 || words[at + 1] === 'snapshot' || !words.slice(0, at).some((word) => RUNTIME.test(word))) continue;
         const environment = Object.fromEntries(wordsOf(pid, 'environ').map((word) => word.split(/=(.*)/s, 2)));
         // Files may be named as seen from there.
         process.chdir(`/proc/${pid}/cwd`);
@@ -59,23 +61,26 @@ async function target() {
     const { protocol, hostname, port } = new URL(positionals[0]);
     return { isSecure: protocol === 'https:', host: hostname.replace(/^\[|\]$/g, ''), port };
   }
-  const { parse } = await import('../dist/cli/index.js');
+  const { parse, readCredential } = await import('../dist/cli/index.js');
   const { readText } = await import('../dist/cli/text-file.js');
   const { sharedFlags } = await import('../dist/cli/replica-flags.js');
   const { argv, environment } = runningMember();
   const flags = argv[0] === 'replica' ? sharedFlags(argv.slice(1), environment) : argv;
   const parsed = parse(flags, environment, readText, {});
   if (parsed.kind !== 'serve') throw new Error('the configuration of the member cannot be read');
-  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, tls } = parsed.config;
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, httpHosts, tls } = parsed.config;
   const urls = [...(listenClientHttpUrls.length > 0 ? listenClientHttpUrls : listenClientUrls), ...listenMetricsUrls];
   const url = urls.find(({ scheme }) => scheme === 'http') ?? urls[0];
   const isSecure = url.scheme === 'https' || url.scheme === 'unixs';
   const { cert, key } = tls.client.callFiles;
-  const shown = isSecure && cert && key ? { cert: readFileSync(cert.path), key: readFileSync(key.path) } : {};
-  if (url.scheme.startsWith('unix')) return { isSecure, socketPath: url.host, ...shown };
+  const shown = isSecure && cert && key ? readCredential({ cert, key }) : {};
+  // Without TLS, the member answers only under the names of --host-whitelist.
+  const [name] = isSecure || httpHosts.includes('*') ? [] : httpHosts;
+  const headers = name === undefined ? {} : { host: name.includes(':') ? `[${name}]` : name };
+  if (url.scheme.startsWith('unix')) return { isSecure, socketPath: url.host, headers, ...shown };
   // Who listens everywhere listens here.
   const host = { '': '127.0.0.1', '0.0.0.0': '127.0.0.1', '::': '::1' }[url.host] ?? url.host;
-  return { isSecure, host, port: url.port, ...shown };
+  return { isSecure, host, port: url.port, headers, ...shown };
 }
 
 /** What is wrong, or undefined. */

@@ -1,8 +1,9 @@
 /** deploy/health.mjs finds the member that runs here, however it is configured. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { takePorts } from '../support/ports.ts';
@@ -38,6 +39,8 @@ const health = (...words: string[]): Promise<Said> =>
 test('a member with TLS that asks for certificates, on another port, by variables', async () => {
   const files = new CertificateFiles(join(directory, 'tls'));
   const { cert, key } = await files.issue({ commonName: 'n1', hosts: HOSTS });
+  // The member takes DER, which Node's own options do not.
+  writeFileSync(cert.path, new X509Certificate(readFileSync(cert.path)).raw);
   const url = `https://127.0.0.1:${PORT}`;
   start(['--data-dir=a', `--listen-peer-urls=http://127.0.0.1:${PORT + 1}`], {
     ETCD_LISTEN_CLIENT_URLS: url,
@@ -50,11 +53,12 @@ test('a member with TLS that asks for certificates, on another port, by variable
   expect(await health('--wait', '100')).toMatchObject({ code: 0, stdout: 'ready\n' });
 });
 
-test('a member with a configuration file and a separate HTTP port, and one that has stopped', async () => {
+test('a member with a configuration file, a list of hosts and a separate HTTP port, and one that has stopped', async () => {
   writeFileSync(
     join(directory, 'c.yml'),
     [
       'data-dir: b',
+      'host-whitelist: etcd.example.org',
       `listen-client-urls: http://127.0.0.1:${PORT}`,
       `advertise-client-urls: http://127.0.0.1:${PORT}`,
       `listen-client-http-urls: http://0.0.0.0:${PORT + 2}`,
@@ -73,4 +77,12 @@ test('a replica', async () => {
   const url = `http://127.0.0.1:${PORT}`;
   start(['replica', '--upstream', `http://${upstream.server.endpoint}`, '--data-dir=c', '--listen-client-urls', url]);
   expect(await health('--wait', '100')).toMatchObject({ code: 0, stdout: 'ready\n' });
+});
+
+test('a program that only names watchraft, as `journalctl -u watchraft -f` does, is not taken for the member', async () => {
+  member = spawn('sh', ['-c', 'read line', 'watchraft', '-f']);
+  const url = `http://127.0.0.1:${PORT}`;
+  const variables = [`ETCD_LISTEN_CLIENT_URLS=${url}`, `ETCD_ADVERTISE_CLIENT_URLS=${url}`];
+  const line = [process.execPath, resolve(TOP, 'deploy/health.mjs'), '--pid', String(member.pid)];
+  expect((await runProgram('env', [...variables, ...line])).stdout).toContain(`ECONNREFUSED 127.0.0.1:${PORT}`);
 });
