@@ -15,7 +15,7 @@
 
 import { createHash } from 'node:crypto';
 import { type Clock, type ErrorCode, type Failpoints, RequestError } from '../base/index.ts';
-import { encodeMemberUpdate, memberIdOf, raftId } from '../codec/index.ts';
+import { encodeMemberUpdate, raftId } from '../codec/index.ts';
 import { type ClusterMember, encodeMembershipChange, hasOneOf, type Membership } from '../machine/index.ts';
 import { configurationOf, type MemberChange, type MemberId } from '../raft/index.ts';
 import type { Outcome } from './member.ts';
@@ -146,20 +146,33 @@ export class MembershipChanges {
   }
 
   /**
-   * Hands leadership to the voter whose log is longest, if there is one. Called before a leader stops. Never rejects.
+   * Hands leadership to another voter, if there is one. Called before a leader stops. The others may be stopping, too:
+   * it waits only for those that are connected, and any leader of a later term will do. Never rejects.
    */
   async handOver(): Promise<void> {
-    const { log, memberId } = this.#options;
-    if (!log.isLeader) return;
+    const { clock, failpoints, isConnected, log, transferMs } = this.#options;
+    let successor = this.#successor();
+    if (successor === undefined) return;
+    const { term } = log;
+    await failpoints?.reach('beforeMoveLeader');
+    await failpoints?.reach('afterIsMemberExist');
+    const deadline = clock.now() + transferMs;
+    while (successor !== undefined && (log.term === term || log.leader === 0n) && clock.now() < deadline) {
+      if (log.isLeader) log.transferLeadership(successor);
+      await pause(clock, LOOK_MS);
+      if (!isConnected(successor)) successor = this.#successor();
+    }
+  }
+
+  /** The connected voter whose log is longest; those heard lately come first. Undefined if this member does not lead. */
+  #successor(): MemberId | undefined {
+    const { isConnected, log, memberId } = this.#options;
     const self = raftId(memberId);
     const { configuration, progress } = log.status();
     const [furthest] = progress
-      .filter(({ id, active }) => id !== self && active && configuration.voters.includes(id))
-      .sort((a, b) => b.match - a.match);
-    if (furthest === undefined) return;
-    await this.moveLeader(memberIdOf(furthest.id)).catch((error: unknown) => {
-      if (!(error instanceof RequestError)) throw error;
-    });
+      .filter(({ id }) => id !== self && isConnected(id) && configuration.voters.includes(id))
+      .sort((a, b) => Number(b.active) - Number(a.active) || b.match - a.match);
+    return furthest?.id;
   }
 
   #known(id: bigint): ClusterMember {

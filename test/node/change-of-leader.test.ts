@@ -68,6 +68,55 @@ test('during the handover of a stopping leader every write gets its outcome, at 
   await expectEachOnce(follower, outcomes.length);
 });
 
+/** Whether the work ends long before a transfer of leadership is given up. */
+async function endsEarly(work: Promise<unknown>): Promise<boolean> {
+  let hasEnded = false;
+  void work.then(() => (hasEnded = true));
+  await cluster.pass(ELECTION_MS / 2);
+  return hasEnded;
+}
+
+test.each(['before', 'during'])('a leader does not wait for members that stop %s its handover', async (when) => {
+  const { leader, follower, other } = await started();
+  await cluster.settled(put(leader));
+  const begun = when === 'during' ? leader.node.changes.handOver() : undefined;
+  await Promise.all([follower.kill(), other.kill()]);
+  expect(await endsEarly(begun ?? leader.node.changes.handOver())).toBe(true);
+});
+
+test.each([0, 1])('a leader hands over to the member that is left when follower %i stops', async (number) => {
+  const { leader } = await started();
+  await cluster.settled(put(leader));
+  const stopping = cluster.followers()[number];
+  const left = cluster.followers()[1 - number];
+  const handedOver = leader.node.changes.handOver();
+  await stopping?.kill();
+  expect(await endsEarly(handedOver)).toBe(true);
+  expect(left?.node.isLeader).toBe(true);
+});
+
+test('a leader hands over also right after it has begun to count who answers', async () => {
+  const { leader } = await started();
+  while (leader.node.log.status().progress.filter(({ active }) => active).length > 1) await cluster.pass(1);
+  await cluster.settled(leader.node.changes.handOver());
+  expect(leader.node.isLeader).toBe(false);
+});
+
+test('a handover ends when the successor has passed the lead on before anybody looked', async () => {
+  cluster = new MemoryCluster(3);
+  await cluster.start();
+  const leader = await cluster.leader();
+  const followers = cluster.followers();
+  await cluster.settled(put(leader));
+  const { term } = leader.node;
+  const handedOver = leader.node.changes.handOver();
+  while (leader.node.term < term + 2) {
+    followers.find(({ node }) => node.isLeader)?.node.log.transferLeadership(raftId(leader.id));
+    await cluster.pass(1);
+  }
+  expect(await endsEarly(handedOver)).toBe(true);
+});
+
 test('writes on their way to a failing leader are carried out once by the next one', async () => {
   const { leader, follower, other } = await started();
   const puts = await putAll([follower, other]);
