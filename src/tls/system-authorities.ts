@@ -5,25 +5,27 @@ import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
 import { certificatesIn } from './pem.ts';
 
-/** Kept, because parsing them takes 50 ms. */
+/** OpenSSL's store on Debian and Alpine, and on Red Hat's systems. */
+const OPENSSL_FILES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/cert.pem'];
+
+/** Kept, because parsing them takes a tenth of a second. */
 let listed: readonly X509Certificate[] | undefined;
 
-/** Those of OpenSSL's own store (--use-openssl-ca) are missing: Node does not list them. */
+/** Node does not list OpenSSL's own store (--use-openssl-ca), so its file is read. */
 export function systemAuthorities(): readonly X509Certificate[] {
   // Node 20 does not have this function.
   const { getCACertificates } = tls as { readonly getCACertificates?: () => readonly string[] };
-  listed ??= [...new Set([...tls.rootCertificates, ...(getCACertificates?.() ?? [])])].map(
-    (pem) => new X509Certificate(pem),
-  );
-  return [...listed, ...extraAuthorities()];
+  listed ??= [...new Set([...tls.rootCertificates, ...(getCACertificates?.() ?? [])])]
+    .map((pem) => new X509Certificate(pem))
+    .concat(OPENSSL_FILES.flatMap(authoritiesIn));
+  return listed.concat([process.env['NODE_EXTRA_CA_CERTS'], process.env['SSL_CERT_FILE']].flatMap(authoritiesIn));
 }
 
-function extraAuthorities(): readonly X509Certificate[] {
-  const path = process.env['NODE_EXTRA_CA_CERTS'];
+function authoritiesIn(path: string | undefined): readonly X509Certificate[] {
   try {
     return path === undefined ? [] : certificatesIn(readFileSync(path));
   } catch {
-    // Node warns of such a file, and goes on without it too.
+    // Node goes on without such a file, too.
     return [];
   }
 }

@@ -138,8 +138,8 @@ describe('a revocation list', () => {
     }
   });
 
-  test('is not escaped either where the authorities of the system are trusted', async () => {
-    vi.stubEnv('NODE_EXTRA_CA_CERTS', files().write('ca', root.cert).path);
+  test.each(['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'])('is not escaped where %s names the authority', async (name) => {
+    vi.stubEnv(name, files().write('ca', root.cert).path);
     onTestFinished(() => void vi.unstubAllEnvs());
     const credentials = new Credentials({
       purpose: 'test',
