@@ -101,17 +101,20 @@ class AuthService {
     this.#member.auth.checkAdmin(by);
     if (!asked.name) throw new RequestError('userEmpty');
     const noPassword = asked.options?.no_password === true;
-    const passwordHash = noPassword ? '' : await this.#options.passwords.hash(asked.password ?? '');
+    const passwordHash = noPassword
+      ? ''
+      : (givenHash(asked) ?? (await this.#options.passwords.hash(asked.password ?? '')));
     const logged = encodeUserAdd({ name: asked.name, passwordHash, noPassword });
     return await this.#change({ kind: 'authUserAdd', request: logged, by, caller: call });
   }
 
   async changePassword(request: Bytes, call: CallContext): Promise<Message> {
-    const { name, password } = decodeMessage(pb.AuthUserChangePasswordRequest, request);
+    const asked = decodeMessage(pb.AuthUserChangePasswordRequest, request);
+    const { name, password } = asked;
     const by = this.#options.callers.of(call);
     this.#member.auth.checkAdmin(by);
-    // An empty password means none: the user can then sign in by certificate only.
-    const passwordHash = !password ? '' : await this.#options.passwords.hash(password);
+    // With neither a password nor a hash, the user can sign in by certificate only.
+    const passwordHash = !password ? (givenHash(asked) ?? '') : await this.#options.passwords.hash(password);
     return await this.#change({
       kind: 'authUserChangePassword',
       request: encodeUserChangePassword(name ?? '', passwordHash),
@@ -214,6 +217,16 @@ class AuthService {
   #header(): Readonly<Record<string, unknown>> {
     return headerFields(headerOf(this.#member));
   }
+}
+
+const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z0-9]{53}$/;
+
+/** The hash that a request has in place of a password. Throws RequestError if it is no bcrypt hash in base64. */
+function givenHash({ password, hashedPassword }: pb.IAuthUserChangePasswordRequest): string | undefined {
+  if (password || !hashedPassword) return undefined;
+  const hash = Buffer.from(hashedPassword, 'base64').toString('latin1').trimEnd();
+  if (!BCRYPT_HASH.test(hash)) throw new RequestError('invalidAuthManagement');
+  return hash;
 }
 
 function outcomeOf(outcome: Awaited<ReturnType<Member['propose']>>): AuthOutcome {

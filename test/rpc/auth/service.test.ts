@@ -1,0 +1,44 @@
+/** The Auth service with a real store. */
+
+import { expect, onTestFinished, test } from 'vitest';
+import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
+import { authMethods } from '../../../src/rpc/auth.ts';
+import { StoredMember } from '../../support/stored-member.ts';
+import { people, type TestAuthOptions, testAuth, tokenOf } from '../../support/test-auth.ts';
+import { FakeCall } from '../watch/conversation.ts';
+
+async function service(options: TestAuthOptions = {}) {
+  const member = await StoredMember.open();
+  people(member, { bob: [] });
+  const auth = testAuth(member, options);
+  onTestFinished(() => auth.passwords.close());
+  const methods = new Map(authMethods({ member, clock: member.clock, ...auth }));
+  const ask = async (name: string, request: { finish(): Uint8Array }): Promise<void> => {
+    const method = methods.get(`/etcdserverpb.Auth/${name}`);
+    if (method?.kind !== 'unary') throw new Error(`${name} is no unary method`);
+    const call = new FakeCall();
+    call.metadata.set('token', tokenOf('root'));
+    await method.handler(request.finish(), call);
+  };
+  const signIn = (name: string, password: string): Promise<void> =>
+    ask('Authenticate', pb.AuthenticateRequest.encode({ name, password }));
+  return { ask, signIn, passwords: auth.passwords };
+}
+
+test.each([
+  ['UserAdd', 'eve', pb.AuthUserAddRequest],
+  ['UserChangePassword', 'bob', pb.AuthUserChangePasswordRequest],
+])('%s takes a hash in place of the password', async (method, name, request) => {
+  const { ask, signIn, passwords } = await service();
+  const hash = await passwords.hash('secret');
+  for (const hashedPassword of [hash, btoa('secret')]) {
+    await expect(ask(method, request.encode({ name, hashedPassword }))).rejects.toThrow('invalid auth management');
+  }
+  await ask(method, request.encode({ name, hashedPassword: btoa(`${hash}\n`) }));
+  await expect(signIn(name, '')).rejects.toThrow('authentication failed');
+  await signIn(name, 'secret');
+
+  const both = await service();
+  await both.ask(method, request.encode({ name, password: 'plain', hashedPassword: btoa(hash) }));
+  await both.signIn(name, 'plain');
+});
