@@ -64,7 +64,7 @@ export function services(options: ServicesOptions): Methods {
     ['/etcdserverpb.Watch/Watch', options.watch],
   ]);
   // The recipes call the services above, past their guards.
-  const recipes = { methods, watchable: options.watchable };
+  const recipes = { methods, callers, watchable: options.watchable };
   for (const [name, method] of lockMethods(member, recipes)) methods.set(name, method);
   for (const [name, method] of electionMethods(member, recipes)) methods.set(name, method);
   const leaderBound = new LeaderBound(options.clock, options.electionMs, () => member.leader !== 0n);

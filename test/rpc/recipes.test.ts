@@ -1,26 +1,32 @@
 /** Locks and elections with a real store. Calls run until nothing changes any more; no time passes. */
 
 import { setImmediate as turn } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NOBODY } from '../../src/auth/index.ts';
 import { bytesOf, RequestError, SeededPrng } from '../../src/base/index.ts';
 import { joined } from '../../src/codec/index.ts';
 import { etcdserverpb as pb, v3electionpb, v3lockpb } from '../../src/gen/etcd.js';
-import { ServingState, services } from '../../src/rpc/index.ts';
+import { JwtTokens, ServingState, services } from '../../src/rpc/index.ts';
 import type { Methods } from '../../src/wire/index.ts';
 import { rangeOperation } from '../support/range-operation.ts';
 import { StoredMember } from '../support/stored-member.ts';
-import { testAuth } from '../support/test-auth.ts';
+import { people, type TestAuthOptions, testAuth, tokenOf } from '../support/test-auth.ts';
 import { FakeCall, FakeDuplexStream } from './watch/conversation.ts';
 
 const TURNS_MAX = 1000;
 
 let member: StoredMember;
 let methods: Methods;
+/** Sent with every call. */
+let token: string | undefined;
 
-beforeEach(async () => {
-  member = await StoredMember.open();
-  member.watchable.start();
+function newCall(): FakeCall {
+  const call = new FakeCall();
+  if (token !== undefined) call.metadata.set('token', token);
+  return call;
+}
+
+function serve(auth: TestAuthOptions = {}): void {
   methods = services({
     member,
     clock: member.clock,
@@ -29,9 +35,16 @@ beforeEach(async () => {
     txnOpsMax: 128,
     serving: new ServingState(true),
     watch: { kind: 'duplex', handler: () => {} },
-    ...testAuth(member),
+    ...testAuth(member, auth),
     watchable: member.watchable,
   });
+}
+
+beforeEach(async () => {
+  member = await StoredMember.open();
+  member.watchable.start();
+  token = undefined;
+  serve();
   for (const id of [1n, 2n, 3n, 4n]) await member.leases.grant(id, 60, NOBODY);
 });
 
@@ -61,7 +74,7 @@ function begin<Q, A>(
   const method = methods.get(name);
   if (method?.kind !== 'unary') throw new Error(`${name} is no unary method`);
   const { handler } = method;
-  const waiting: Waiting<A> = { call: new FakeCall() };
+  const waiting: Waiting<A> = { call: newCall() };
   void (async () => {
     try {
       waiting.answer = answer.decode(
@@ -263,7 +276,7 @@ test('a candidate that campaigns again changes its value', async () => {
 function observe(name: string): { readonly call: FakeCall; readonly stream: FakeDuplexStream; told(): string[] } {
   const method = methods.get('/v3electionpb.Election/Observe');
   if (method?.kind !== 'serverStream') throw new Error('Observe is no stream');
-  const [stream, call] = [new FakeDuplexStream(), new FakeCall()];
+  const [stream, call] = [new FakeDuplexStream(), newCall()];
   const request = v3electionpb.LeaderRequest.fromObject({ name: bytesOf(name) });
   void method.handler(v3electionpb.LeaderRequest.encode(request).finish(), stream, call);
   const line = (bytes: Uint8Array): string => {
@@ -367,4 +380,58 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])('there is at most one holder at any time, in
     await settle();
   }
   await settle();
+});
+
+describe.each(['simple', 'jwt'])('calls that wait with a %s token', (kind) => {
+  const seen = <T>(look: () => T) => expect.poll(() => settle().then(look), { timeout: 30_000 });
+  const release = (): Promise<number> => member.leases.revoke(1n, member.auth.callerNamed('root'));
+
+  beforeEach(async () => {
+    lock('n', 1);
+    await settle();
+    people(member, { ann: [{ type: 'readwrite', key: 'n/', rangeEnd: 'n0' }] });
+    token = tokenOf('ann');
+    if (kind === 'simple') return;
+    const { clock } = member;
+    const privateKey = Buffer.alloc(32, 7);
+    const jwt = new JwtTokens({ clock, signMethod: 'HS256', publicKey: undefined, privateKey, ttlMs: 3_600_000 });
+    serve({ clock, jwt });
+    token = await jwt.sign('ann', member.auth.revision);
+  });
+
+  test('outlast the token and changes to other users', async () => {
+    const [observed, candidate] = [observe('n'), campaign('n', 2, 'two')];
+    await seen(() => member.watchable.gauges.watchers).toBe(3);
+    const [waiter, leaver] = [lock('n', 3), lock('n', 4)];
+    await seen(() => member.watchable.gauges.watchers).toBe(7);
+    member.auth.apply({ kind: 'authRoleAdd', role: 'other' });
+    member.identification.tokens.forgetAll();
+    const stale = lock('n', 4);
+    await seen(() => stale.error).toMatch(/invalid auth token|auth store is old/);
+    member.clock.advance(3_600_000);
+
+    leaver.call.cancel();
+    await seen(() => leaver.error).toBeDefined();
+    expect(await keys()).toEqual(['n/1', 'n/2', 'n/3']);
+    await release();
+    await seen(() => text(candidate.answer?.leader?.key)).toBe('n/2');
+    await seen(() => observed.told()).toEqual(['n/1 ', 'n/2 two']);
+    await member.leases.revoke(2n, member.auth.callerNamed('root'));
+    await seen(() => heldBy(waiter)).toBe('n/3');
+    observed.call.cancel();
+    await settle();
+  });
+
+  test.each([
+    [{ kind: 'authUserRevokeRole', name: 'ann', role: 'ann' }, 'permission denied'],
+    [{ kind: 'authUserDelete', name: 'ann' }, 'invalid auth token'],
+    [{ kind: 'authUserChangePassword', name: 'ann', passwordHash: 'new' }, 'invalid auth token'],
+  ] as const)('fail after %j', async (change, error) => {
+    const waiter = lock('n', 2);
+    await seen(() => member.watchable.gauges.watchers).toBe(2);
+    member.auth.apply(change);
+    await release();
+    await seen(() => waiter.error ?? waiter.answer).toBeDefined();
+    expect(waiter.error).toContain(error);
+  });
 });

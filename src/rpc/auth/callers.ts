@@ -25,10 +25,17 @@ export interface CallersOptions {
   readonly usesCertificates: boolean;
 }
 
+/** The hash tells a user from a later one of the same name, and shows a change of the password. */
+interface Admitted {
+  readonly username: string;
+  readonly passwordHash: string;
+}
+
 export class Callers {
   readonly #options: CallersOptions;
   /** Claims of verified tokens; null for an invalid one. */
   readonly #claims = new WeakMap<CallContext, JwtClaims | null>();
+  readonly #admitted = new WeakMap<CallContext, Admitted>();
 
   constructor(options: CallersOptions) {
     this.#options = options;
@@ -42,6 +49,7 @@ export class Callers {
     const token = tokenOf(call);
     const { jwt, member } = this.#options;
     if (token === undefined || !(member.auth.enabled || (isStream && jwt !== undefined))) return undefined;
+    if (this.#admitted.has(call)) return undefined;
     if (jwt !== undefined) return this.#verify(jwt, call, token);
     if (member.identification.tokens.userOf(token) !== undefined || !isAhead(token, member)) return undefined;
     return member.readIndex();
@@ -51,6 +59,12 @@ export class Callers {
   of(call: CallContext): Caller {
     const { auth } = this.#options.member;
     if (!auth.enabled) return NOBODY;
+    const admitted = this.#admitted.get(call);
+    if (admitted !== undefined) {
+      const { username, passwordHash } = admitted;
+      if (auth.user(username)?.passwordHash !== passwordHash) throw new RequestError('invalidAuthToken');
+      return auth.callerNamed(username);
+    }
     const claims = this.#claims.get(call);
     if (claims === undefined) {
       const user = this.userOf(call);
@@ -69,6 +83,20 @@ export class Callers {
     const token = tokenOf(call);
     if (token !== undefined) return member.identification.tokens.userOf(token);
     return usesCertificates && call.commonName ? call.commonName : undefined;
+  }
+
+  /**
+   * For a call that waits, once its token has been accepted. From now on of() gives its user also when the token has
+   * expired, until the user is removed or gets another password. The same holds for `twin`, which acts for the call.
+   */
+  admit(call: CallContext, twin: CallContext): void {
+    const { auth } = this.#options.member;
+    if (!auth.enabled || tokenOf(call) === undefined || this.#admitted.has(call)) return;
+    const isOld = (this.#claims.get(call)?.authRevision ?? auth.revision) < auth.revision;
+    const username = this.userOf(call) ?? '';
+    const passwordHash = auth.user(username)?.passwordHash;
+    if (isOld || passwordHash === undefined) return;
+    for (const one of [call, twin]) this.#admitted.set(one, { username, passwordHash });
   }
 
   async #verify(jwt: JwtTokens, call: CallContext, token: string): Promise<void> {

@@ -23,6 +23,7 @@ import {
 } from '../../base/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
 import type { CallContext, Methods } from '../../wire/index.ts';
+import type { Callers } from '../auth/callers.ts';
 import { Changes } from './changes.ts';
 import { byCreation, Neighbours, type Pair } from './neighbours.ts';
 
@@ -33,6 +34,7 @@ export interface RecipeOptions {
   /** The server's own services, with the same guards as for clients. */
   readonly methods: Methods;
   readonly watchable: WatchableStore;
+  readonly callers: Callers;
 }
 
 /** A place in the line. A later key with the same name is another place. */
@@ -57,16 +59,20 @@ export class Line {
   readonly #methods: Methods;
   readonly #services: Neighbours;
   readonly #watchable: WatchableStore;
+  readonly #callers: Callers;
   readonly #call: CallContext;
+  readonly #uncancelled: CallContext;
 
-  constructor(name: Key, { methods, watchable }: RecipeOptions, call: CallContext) {
+  constructor(name: Key, { methods, watchable, callers }: RecipeOptions, call: CallContext) {
     this.#prefix = `${name}/`;
     const end = prefixEnd(this.#prefix);
     this.#end = end === KEY_INFINITY ? '\0' : end;
     this.#methods = methods;
     this.#services = new Neighbours(methods, call);
     this.#watchable = watchable;
+    this.#callers = callers;
     this.#call = call;
+    this.#uncancelled = uncancelled(call);
   }
 
   /**
@@ -83,6 +89,7 @@ export class Line {
       { request_range: { key: bytesOf(key) } },
       { request_range: byCreation(this.#prefix, this.#end, 'ASCEND') },
     );
+    this.#callers.admit(this.#call, this.#uncancelled);
     if (succeeded) return { key, createRevision: revision, lease: given, revision, found: undefined, wasHead: false };
     const [found, head] = pairs;
     const { createRevision } = present(found, 'the pair that is in the way');
@@ -124,6 +131,7 @@ export class Line {
     try {
       for (;;) {
         const { pair, revision } = await this.head();
+        this.#callers.admit(this.#call, this.#uncancelled);
         if (pair !== undefined && pair.modRevision !== told) {
           told = pair.modRevision;
           if (!(await take(pair, revision))) return;
@@ -145,7 +153,7 @@ export class Line {
   /** Deletes the place if it still exists, also for a caller who has gone. Resolves to the store's revision. */
   async leave({ key, createRevision }: Place): Promise<number> {
     const gone = { request_delete_range: { key: bytesOf(key) } };
-    const services = new Neighbours(this.#methods, uncancelled(this.#call));
+    const services = new Neighbours(this.#methods, this.#uncancelled);
     return (await services.ifCreatedAt(key, createRevision, gone)).revision;
   }
 
