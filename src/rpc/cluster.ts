@@ -75,7 +75,8 @@ function fieldsOf(member: ClusterMember): object {
 const SCHEMES = new Set(['http:', 'https:', 'unix:', 'unixs:']);
 
 /**
- * Returns the URLs. Throws RequestError badMemberUrls if there are none, or if one is not a scheme, a host and a port.
+ * Returns the URLs. Throws RequestError badMemberUrls if there are none, or if one names neither a host and a port
+ * nor a socket.
  */
 function checkedUrls(urls: readonly string[] | null | undefined): readonly string[] {
   if (!urls?.length || !urls.every(isPeerUrl)) throw new RequestError('badMemberUrls');
@@ -84,6 +85,7 @@ function checkedUrls(urls: readonly string[] | null | undefined): readonly strin
 
 function isPeerUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
+  if (/^unixs?:\/\/./.test(text)) return true;
   const { protocol, port, pathname, search } = new URL(text);
   // URL drops the default port of a scheme.
   const hasPort = port !== '' || /:(?:80|443)\/?$/.test(text);
