@@ -10,7 +10,7 @@
  */
 
 import { randomInt } from 'node:crypto';
-import { type Bytes, type Clock, RequestError } from '../base/index.ts';
+import { type Bytes, type Clock, RequestError, Status } from '../base/index.ts';
 import {
   encodeAuthenticate,
   encodeUserAdd,
@@ -21,7 +21,7 @@ import {
 } from '../codec/index.ts';
 import { authpb, etcdserverpb as pb } from '../gen/etcd.js';
 import type { AuthOutcome, Member, Proposal } from '../node/index.ts';
-import type { CallContext, Message, Method } from '../wire/index.ts';
+import { type CallContext, CallError, type Message, type Method } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import type { JwtTokens } from './auth/jwt-tokens.ts';
 import type { Passwords } from './auth/passwords.ts';
@@ -40,6 +40,9 @@ export interface AuthOptions {
 
 /** Comparing takes a while, and users may change meanwhile. It is repeated at most this often. */
 const AUTHENTICATE_TRIES_MAX = 10;
+
+/** etcd's answer from a member that has only the public key. */
+const VERIFY_ONLY = { code: Status.unknown, message: 'auth: token signing attempted with verify-only key' };
 
 const ITEMS_PER_LOOK = 64;
 
@@ -134,6 +137,7 @@ class AuthService {
       const checked = auth.callerNamed(name);
       if (!(await passwords.isRight(password, auth.user(name)?.passwordHash ?? '')))
         throw new RequestError('authFailed');
+      if (jwt?.canSign === false) throw new CallError(VERIFY_ONLY);
       const token =
         jwt === undefined
           ? await this.#simpleToken(checked)

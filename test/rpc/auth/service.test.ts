@@ -1,8 +1,12 @@
 /** The Auth service with a real store. */
 
+import { generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
 import { authMethods } from '../../../src/rpc/auth.ts';
+import { JwtTokens } from '../../../src/rpc/index.ts';
+import { callStatusOf } from '../../../src/wire/index.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { StoredMember } from '../../support/stored-member.ts';
 import { people, type TestAuthOptions, testAuth, tokenOf } from '../../support/test-auth.ts';
 import { FakeCall } from '../watch/conversation.ts';
@@ -41,4 +45,16 @@ test.each([
   const both = await service();
   await both.ask(method, request.encode({ name, password: 'plain', hashedPassword: btoa(hash) }));
   await both.signIn(name, 'plain');
+});
+
+test('a member without the private key says why it gives no token', async () => {
+  const publicKey = Buffer.from(generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }));
+  const clock = new SimulatedClock();
+  const jwt = new JwtTokens({ clock, signMethod: 'EdDSA', publicKey, privateKey: undefined, ttlMs: 60_000 });
+  const { ask, signIn } = await service({ jwt });
+  await ask('UserAdd', pb.AuthUserAddRequest.encode({ name: 'eve', password: 'secret' }));
+  expect(await signIn('eve', 'secret').catch(callStatusOf)).toEqual({
+    code: 2,
+    message: 'auth: token signing attempted with verify-only key',
+  });
 });
