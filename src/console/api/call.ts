@@ -79,9 +79,15 @@ function errorOf(response: Response, text: string): CallError {
     const { code, message } = JSON.parse(text) as { code: number; message: string };
     error = new CallError(code, message.replace(/^etcdserver: /, ''));
   }
-  // The call had no token, or an expired one.
-  if (error.code === UNAUTHENTICATED || error.message === 'user name is empty') needsSignIn.value = true;
+  if (error.code === UNAUTHENTICATED || wantsNewToken(error.message)) needsSignIn.value = true;
   return error;
+}
+
+/** Whether a refusal says that the call had no token, or one that is of no use any more. */
+export function wantsNewToken(reason: string): boolean {
+  // A change of users or roles outdates a JWT for good. With a simple token only the call under way fails.
+  if (reason.endsWith('revision of auth store is old')) return token.split('.').length === 3;
+  return reason.endsWith('user name is empty') || reason.endsWith('invalid auth token');
 }
 
 /** Throws CallError if name or password are wrong. */

@@ -5,7 +5,7 @@
 
 import { batch, type Signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { CallError, converse, PERMISSION_DENIED, reasonOf } from '../api/call.ts';
+import { CallError, converse, needsSignIn, PERMISSION_DENIED, reasonOf, wantsNewToken } from '../api/call.ts';
 import { type Pair, pairOf, rangeFields } from '../api/keys.ts';
 import { isVisible } from '../api/poll.ts';
 import type { Header, JsonKeyValue } from '../api/types.ts';
@@ -193,6 +193,7 @@ async function follow(watched: Watched, state: StreamState, signal: AbortSignal)
   const request = { create_request: { ...rangeFields(watched.name, watched.isPrefix), ...start_revision } };
   try {
     for await (const answer of converse<WatchAnswer>('v3/watch', request, signal)) {
+      if (wantsNewToken(answer.cancel_reason ?? '')) needsSignIn.value = true;
       if (answer.canceled === true) throw cancellationOf(answer);
       for (const { type, kv } of answer.events ?? []) {
         waiting.push({ number: number++, isDelete: type === 'DELETE', pair: pairOf(kv) });
