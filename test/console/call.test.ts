@@ -16,3 +16,8 @@ test.each([
   await expect(call('children')).rejects.toThrow('is old');
   expect(needsSignIn.value).toBe(must);
 });
+
+test('the browser may show its client certificate', async () => {
+  vi.stubGlobal('fetch', async (_: string, { credentials }: RequestInit) => Response.json(credentials));
+  expect(await call('cluster')).toBe('same-origin');
+});

@@ -64,7 +64,8 @@ async function send(path: string, fields: object, signal?: AbortSignal): Promise
       method: 'POST',
       headers,
       body: JSON.stringify(fields),
-      credentials: 'omit',
+      // A client certificate is a credential, too.
+      credentials: 'same-origin',
       ...(signal === undefined ? {} : { signal }),
     });
   } catch (error) {
