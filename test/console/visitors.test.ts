@@ -106,6 +106,19 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     expect(chromium.complaints).toEqual([]);
   });
 
+  test('a double click for earlier revisions lists each once', async () => {
+    await using members = await Members.start(takePorts(), 1);
+    for (let n = 0; n < 15; n++) await members.client.put('/a', String(n));
+    const page = await chromium.open(`${members.url(0)}#/keys?key=%2Fa`);
+    await page.getByRole('tab', { name: 'History' }).click();
+    const more = page.getByRole('button', { name: 'Show earlier ones' });
+    await more.waitFor();
+    await page.evaluate("for (const _ of [1, 2]) document.querySelector('.revisions .more').click()");
+    await more.waitFor({ state: 'detached' });
+    expect(await page.getByRole('radiogroup', { name: 'Revisions' }).getByRole('radio').count()).toBe(15);
+    await page.context().close();
+  });
+
   test('a read-only console over TLS shows everything and changes nothing', async () => {
     await using members = await Members.startSecure(takePorts(), [
       '--console=read-only',

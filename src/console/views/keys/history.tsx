@@ -2,7 +2,7 @@
 
 import { type Signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { earlier, type Pair } from '../../api/keys.ts';
 import { Difference } from '../../parts/difference.tsx';
 import { Failure } from '../../parts/notice.tsx';
@@ -30,7 +30,11 @@ export function History({ newest, isReadOnly, saved }: HistoryProps) {
   /** Its place. */
   const chosen = useSignal(0);
   const isRestoring = useSignal(false);
+  const isLoading = useRef(false);
   const load = async (): Promise<void> => {
+    if (isLoading.current) return;
+    isLoading.current = true;
+    error.value = undefined;
     try {
       for (let left = PAGE; left > 0 && end.value === undefined; left--) {
         const found = await earlier(pairs.value.at(-1) ?? newest);
@@ -40,6 +44,7 @@ export function History({ newest, isReadOnly, saved }: HistoryProps) {
     } catch (problem) {
       error.value = problem;
     }
+    isLoading.current = false;
   };
   useEffect(() => void load(), []);
 
