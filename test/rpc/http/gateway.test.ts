@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { bytesOf } from '../../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
 import { jsonOf } from '../../../src/rpc/http/gateway/json-answer.ts';
@@ -101,7 +101,7 @@ test('a text with too many values is refused early', () => {
 
 test('text that is not UTF-8 is refused', () => {
   const values = new JsonValues();
-  expect(() => values.push(Buffer.from('{"name":"Zo\xeb"}', 'latin1'))).toThrow('not in UTF-8');
+  expect(() => [...values.push(Buffer.from('{"name":"Zo\xeb"}', 'latin1'))]).toThrow('not in UTF-8');
   const { request } = shapes.method('/etcdserverpb.Auth/RoleAdd');
   expect(() => requestOf(request, '{"name":"\\ud800"}')).toThrow('name has half a character');
 });
@@ -186,4 +186,11 @@ test('the text "0" is not left out like the number', () => {
   const { response } = shapes.method('/etcdserverpb.Cluster/MemberList');
   const answer = pb.MemberListResponse.encode({ members: [{ ID: 0, name: '0' }] }).finish();
   expect(jsonOf(response, answer)).toBe('{"members":[{"name":"0"}]}');
+});
+
+test('no text is made of spaces, nor before it is asked for', () => {
+  const concat = vi.spyOn(Buffer, 'concat');
+  onTestFinished(() => concat.mockRestore());
+  const [first] = new JsonValues().push(Buffer.from(' \n'.repeat(100) + '{}'.repeat(100)));
+  expect([first, concat.mock.calls.length]).toEqual(['{}', 1]);
 });

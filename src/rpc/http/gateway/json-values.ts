@@ -27,18 +27,22 @@ export class JsonValues {
     return this.#bytes;
   }
 
-  /** Returns the texts that end in this piece. Throws JsonError. */
-  push(piece: Bytes): readonly string[] {
-    const texts: string[] = [];
+  /** The texts that end in this piece, one at a time. Take all before the next piece. Throws JsonError. */
+  *push(piece: Bytes): Generator<string, void> {
     let from = 0;
     for (let at = 0; at < piece.length; at++) {
-      if (!this.#endsAt(piece[at] ?? 0)) continue;
+      const byte = piece[at] ?? 0;
+      if (at === from && this.#bytes === 0 && SPACE.has(byte)) {
+        from++;
+        continue;
+      }
+      if (!this.#endsAt(byte)) continue;
       this.#keep(piece.subarray(from, at + 1));
-      texts.push(this.#take());
+      const text = this.#take();
+      if (text.trim() !== '') yield text;
       from = at + 1;
     }
     this.#keep(piece.subarray(from));
-    return texts.filter((text) => text.trim() !== '');
   }
 
   /** The body has ended. Returns the unfinished text, if there is one. Throws JsonError. */
