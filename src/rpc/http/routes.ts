@@ -8,8 +8,8 @@ import { type ProbeOptions, probeRoutes } from './probes.ts';
 export interface HttpRoutesOptions extends ProbeOptions {
   /** The exposition for Prometheus, and its content type. */
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
-  /** The content of /debug/watchers: anything that can be JSON. */
-  readonly watchers: () => unknown;
+  /** The content of /debug/watchers. */
+  readonly watchers: () => readonly object[];
 }
 
 const json = (value: unknown): HttpAnswer => ({
@@ -22,6 +22,12 @@ const json = (value: unknown): HttpAnswer => ({
 const version: HttpHandler = () =>
   json({ etcdserver: SERVER_VERSION, etcdcluster: CLUSTER_VERSION, storage: STORAGE_VERSION });
 
+/** Nobody signs in for this page, so with auth on it names neither keys nor users. */
+function shownWatchers({ member, watchers }: HttpRoutesOptions): readonly object[] {
+  if (!member.auth.enabled) return watchers();
+  return watchers().map((watcher) => ({ ...watcher, range: undefined, user: undefined }));
+}
+
 export function httpRoutes(options: HttpRoutesOptions): HttpRoutes {
   const metrics: HttpHandler = async () => {
     const { contentType, text } = await options.metrics();
@@ -32,6 +38,6 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRoutes {
     ['/metrics', metrics],
     ['/version', getOnly(version)],
     ['/debug/vars', getOnly(() => json(debugVars(options.member)))],
-    ['/debug/watchers', getOnly(() => json(options.watchers()))],
+    ['/debug/watchers', getOnly(() => json(shownWatchers(options)))],
   ]);
 }

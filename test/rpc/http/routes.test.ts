@@ -4,6 +4,7 @@ import { httpRoutes } from '../../../src/rpc/index.ts';
 import type { HttpAnswer } from '../../../src/wire/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { people } from '../../support/test-auth.ts';
 
 interface Setup {
   readonly member: FakeMember;
@@ -12,7 +13,7 @@ interface Setup {
   get(url: string, method?: string): Promise<HttpAnswer>;
 }
 
-function setup(): Setup {
+function setup(watcher: object = { id: 1 }): Setup {
   const member = new FakeMember();
   const clock = new SimulatedClock();
   const told: string[] = [];
@@ -24,7 +25,7 @@ function setup(): Setup {
       check: (type, name, isHealthy) => told.push(`${type} ${name} ${isHealthy}`),
     },
     metrics: async () => ({ contentType: 'text/x', text: 'up 1\n' }),
-    watchers: () => [{ id: 1 }],
+    watchers: () => [watcher],
   });
   return {
     member,
@@ -204,4 +205,11 @@ test('/version, /metrics and /debug/watchers', async () => {
     body: 'up 1\n',
   });
   expect((await it.get('/debug/watchers')).body).toBe('[{"id":1}]');
+});
+
+test('with auth on, /debug/watchers names neither keys nor users', async () => {
+  const it = setup({ range: { key: '/secret' }, user: 'ann', behindMs: 5 });
+  expect((await it.get('/debug/watchers')).body).toContain('/secret');
+  people(it.member, {});
+  expect((await it.get('/debug/watchers')).body).toBe('[{"behindMs":5}]');
 });
