@@ -36,7 +36,9 @@ export function openUpstream(options: OpenUpstreamOptions): Upstream {
       complaints.make(`${endpoint} ${reason}`, () =>
         logger.warn('the upstream cannot be used; trying on', { endpoint, error: reason }),
       );
-      if (isLasting) hopeless.set(endpoint, problem);
+      // Docker and Kubernetes drop the name of a host that is down. Only a replica with a copy knows the id.
+      const mayBeDown = upstream.clusterId !== 0n && reason.includes('ENOTFOUND');
+      if (isLasting && !mayBeDown) hopeless.set(endpoint, problem);
       else hopeless.delete(endpoint);
       // An upstream that has worked before may work again.
       if (upstream.wasReached || hopeless.size < new Set(endpoints).size) return;

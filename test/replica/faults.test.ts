@@ -138,7 +138,7 @@ test("a member's data directory, another cluster and another program are refused
   await replica.server.kill();
   await using other = await running(watchraft, UPSTREAM_PORT + 6, { flags: ['--initial-cluster-token=other'] });
   expect(await refusal(other.server.endpoint, replica.dataDir)).toMatch(
-    /it is cluster \w+, and what is here is a copy/,
+    /"fatal".*it is cluster \w+, and what is here is a copy/,
   );
   const { code, stderr } = await runProgram(process.execPath, ['dist/cli/main.js', 'replica']);
   expect([code, stderr.split('\n')[0]]).toEqual([2, expect.stringContaining('--upstream is wanted')]);
