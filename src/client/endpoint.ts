@@ -5,6 +5,7 @@
  *     http://db:4000/      db:4000
  *     https://db           db:2379, in TLS
  *     ::1                  [::1]:2379
+ *     a,b:4000             a:2379 and b:4000
  *     unix:/run/db.sock    as it stands; so are all other schemes that gRPC resolves
  */
 
@@ -53,14 +54,24 @@ const CHANNEL_OPTIONS: ChannelOptions = {
   'grpc-node.flow_control_window': 1024 * 1024,
 };
 
-/** Throws a TypeError that says what is wanted. */
-export function checkEndpoints(endpoints: readonly string[]): void {
+/** Returns the single endpoints. Throws a TypeError that says what is wanted. */
+export function endpointsOf(endpoints: readonly string[]): string[] {
   if (!Array.isArray(endpoints)) {
     const example = typeof endpoints === 'string' ? `: ['${String(endpoints)}']` : " of 'host:port'";
     throw new TypeError(`endpoints must be an array${example}`);
   }
   if (endpoints.length === 0) throw new TypeError('no endpoints');
-  for (const endpoint of endpoints) addressOf(endpoint);
+  const single = [...endpoints].flatMap(split);
+  for (const endpoint of single) addressOf(endpoint);
+  return single;
+}
+
+/** Commas in gRPC's own schemes, and those that are not between endpoints, stay. */
+function split(list: string): string[] {
+  if (typeof list !== 'string' || !list.includes(',') || RESOLVED_BY_GRPC.test(list.trim())) return [list];
+  const parts = list.split(',').flatMap((part) => part.trim() || []);
+  const isList = parts.every((part) => [HTTP, BARE_IPV6, RESOLVED_BY_GRPC].some((form) => form.test(part)));
+  return isList && parts.length > 0 ? parts : [list];
 }
 
 /** Throws a TypeError for what is no endpoint. */

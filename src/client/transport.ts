@@ -9,7 +9,7 @@ import { InterceptingCall, type Interceptor, status } from '@grpc/grpc-js';
 import { type Bytes, present } from '../base/index.ts';
 import { etcdserverpb } from '../gen/etcd.js';
 import { Connection, type RawStream, type StreamListeners, type UnaryOptions } from './connection.ts';
-import { type ClientTls, checkEndpoints } from './endpoint.ts';
+import { type ClientTls, endpointsOf } from './endpoint.ts';
 import { ClientError, closedError } from './error.ts';
 import { numberOfInput } from './key-input.ts';
 import { checkNames, checkSignal, type Names } from './options.ts';
@@ -70,8 +70,7 @@ export class Transport {
   constructor(options: TransportOptions) {
     if (options instanceof Promise) throw new TypeError('connect takes a server, not a promise of one: await it first');
     checkNames('connect', options, CONNECT, false);
-    checkEndpoints(options.endpoints);
-    this.endpoints = [...options.endpoints];
+    this.endpoints = endpointsOf(options.endpoints);
     this.#tls = options.tls;
     this.#deadlineMs = options.deadlineMs ?? DEADLINE_MS_DEFAULT;
     const { credentials: who } = options;

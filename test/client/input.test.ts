@@ -3,6 +3,7 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { addressOf } from '../../src/client/endpoint.ts';
 import { ClientError, connect, get, put, type TransportOptions } from '../../src/client/index.ts';
+import { Transport } from '../../src/client/transport.ts';
 
 const client = connect({ endpoints: ['127.0.0.1:1'], deadlineMs: 100 });
 afterAll(() => client.close());
@@ -35,6 +36,17 @@ describe('endpoints', () => {
     ['dns:///db:4000', 'dns:///db:4000'],
   ])('%s', (endpoint, target) => {
     expect(addressOf(endpoint).target).toBe(target);
+  });
+
+  test.each([
+    ['a,b', ['a', 'b']],
+    ['a:1, [::1]:2,', ['a:1', '[::1]:2']],
+    ['http://a:1/,https://b:2/', ['http://a:1/', 'https://b:2/']],
+    ['ipv4:127.0.0.1:1,127.0.0.1:2', ['ipv4:127.0.0.1:1,127.0.0.1:2']],
+    ['unix:/run/a,b', ['unix:/run/a,b']],
+    ['http://a/b,/c', ['http://a/b,/c']],
+  ])('commas in %s', (list, endpoints) => {
+    expect(new Transport({ endpoints: [list] }).endpoints).toEqual(endpoints);
   });
 
   test.each([
