@@ -15,7 +15,6 @@ import { checkNames, type Names } from './options.ts';
 import { unlessAborted } from './patience.ts';
 import { printAs } from './printing.ts';
 import { isReasonToLeave } from './retry.ts';
-import { CALL } from './transport.ts';
 
 /** Options of `client.session`. */
 export interface SessionOptions {
@@ -25,7 +24,7 @@ export interface SessionOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const SESSION: Names<SessionOptions> = { ttl: true, ...CALL };
+const SESSION: Names<SessionOptions> = { ttl: true, signal: true };
 
 const TTL_DEFAULT = 10;
 /** The number of attempts to get a lease. Each has the client's deadline. */

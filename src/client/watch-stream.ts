@@ -20,7 +20,7 @@ import { isRange, type Keyspace } from './keyspace.ts';
 import { type WatchEvent, watchEventOf } from './message.ts';
 import { checkNames, checkSignal, EXTENT, isOn, type Names } from './options.ts';
 import { retryWaitMs } from './retry.ts';
-import { CALL, type Transport } from './transport.ts';
+import type { Transport } from './transport.ts';
 import { FILTERS, Watch, type WatchFilter, type WatchHost } from './watch.ts';
 
 /** Options of a watch. */
@@ -49,7 +49,7 @@ const WATCH: Names<WatchOptions> = {
   fragment: true,
   progressNotify: true,
   bufferBytesMax: true,
-  ...CALL,
+  signal: true,
 };
 
 const METHOD = '/etcdserverpb.Watch/Watch';

@@ -133,6 +133,26 @@ describe('options', () => {
     ]);
   });
 
+  test('that watches and sessions ignore cause a warning', async () => {
+    const warnings: string[] = [];
+    const listen = ({ message }: Error): void => void warnings.push(message.replace(/, only.*/, ''));
+    process.on('warning', listen);
+    const closed = connect({ endpoints: ['127.0.0.1:1'] });
+    const stream = closed.watchStream();
+    closed.close();
+    const common = { token: 't', deadlineMs: 1, signal: undefined };
+    stream.watch('a', common);
+    await expect(closed.session(common)).rejects.toBeInstanceOf(ClientError);
+    await new Promise(setImmediate);
+    process.off('warning', listen);
+    expect(warnings).toEqual([
+      "watch has no option 'token'",
+      "watch has no option 'deadlineMs'",
+      "session has no option 'token'",
+      "session has no option 'deadlineMs'",
+    ]);
+  });
+
   test('a server that was not awaited is named', () => {
     expect(() => connect(given(Promise.resolve()))).toThrow('not a promise of one: await it first');
   });
