@@ -13,9 +13,11 @@
  */
 
 import { Status } from '../../base/index.ts';
+import { CallError } from '../call-status.ts';
 import type { CallStatus } from '../port.ts';
 import { FRAME_BYTES_MAX, FRAME_HEADER_BYTES, FrameFlag, FrameType, writeUint32 } from './frame.ts';
 import { STATIC_TABLE } from './header-table.ts';
+import { HEADER_BLOCK_BYTES_MAX } from './limits.ts';
 
 type Field = readonly [name: string, value: string];
 
@@ -73,10 +75,13 @@ function percentEncoded(text: Buffer): string {
   return encoded;
 }
 
-/** A complete HEADERS frame. */
+/** A complete HEADERS frame. If it is longer than a frame may be, it is sent as `continued` gives it. */
 export function headersFrame(fields: readonly Field[], isEndOfStream: boolean): Buffer {
   const block = headerBlock(fields);
-  if (block.length + TABLE_SIZE_BYTES > FRAME_BYTES_MAX) throw new RangeError('headers that do not fit into a frame');
+  // The receiver would end the connection, with all other calls on it.
+  if (block.length + TABLE_SIZE_BYTES > HEADER_BLOCK_BYTES_MAX) {
+    throw new CallError({ code: Status.resourceExhausted, message: 'the metadata is too large' });
+  }
   const frame = Buffer.alloc(FRAME_HEADER_BYTES + block.length);
   writeUint32(frame, 0, block.length * 256 + FrameType.headers);
   frame[4] = FrameFlag.endHeaders | (isEndOfStream ? FrameFlag.endStream : 0);
@@ -95,6 +100,20 @@ export function withoutTable(headers: Buffer): Buffer {
   frame[FRAME_HEADER_BYTES] = 0x20;
   headers.copy(frame, FRAME_HEADER_BYTES + TABLE_SIZE_BYTES, FRAME_HEADER_BYTES);
   return frame;
+}
+
+/** Divides a HEADERS frame that is too long: the rest follows in CONTINUATION frames (RFC 9113, section 6.10). */
+export function* continued(headers: Buffer): Iterable<Buffer> {
+  for (let at = FRAME_HEADER_BYTES; at < headers.length; at += FRAME_BYTES_MAX) {
+    const part = headers.subarray(at, at + FRAME_BYTES_MAX);
+    const isFirst = at === FRAME_HEADER_BYTES;
+    const isLast = at + part.length === headers.length;
+    const frame = Buffer.alloc(FRAME_HEADER_BYTES + part.length);
+    writeUint32(frame, 0, part.length * 256 + (isFirst ? FrameType.headers : FrameType.continuation));
+    frame[4] = (isFirst ? headers.readUint8(4) & FrameFlag.endStream : 0) | (isLast ? FrameFlag.endHeaders : 0);
+    part.copy(frame, FRAME_HEADER_BYTES);
+    yield frame;
+  }
 }
 
 /** The block of these fields. It does not use or change the header table. */

@@ -17,6 +17,7 @@ import type { Message } from '../port.ts';
 import {
   ConnectionError,
   ErrorCode,
+  FRAME_BYTES_MAX,
   FRAME_HEADER_BYTES,
   FrameFlag,
   FrameType,
@@ -26,7 +27,7 @@ import {
 } from './frame.ts';
 import { CONTROL_BYTES_MAX, FLUSH_BYTES_MAX, OUTPUT_BYTES_MAX, TURN_BYTES_MAX } from './limits.ts';
 import { Output, PIECE_BYTES_MIN } from './output.ts';
-import { withoutTable } from './response-headers.ts';
+import { continued, withoutTable } from './response-headers.ts';
 import { PREFIX_BYTES } from './send-queue.ts';
 import type { Flushing, Turn } from './turn.ts';
 
@@ -143,6 +144,10 @@ export class Transmitter implements Flushing {
     if (this.#tableSize === 'due' && prepared[3] === FrameType.headers) {
       this.#tableSize = 'told';
       return this.frame(withoutTable(prepared), streamId);
+    }
+    if (prepared.length > FRAME_HEADER_BYTES + FRAME_BYTES_MAX) {
+      for (const part of continued(prepared)) this.frame(part, streamId);
+      return undefined;
     }
     this.schedule();
     this.#openStream = NO_STREAM;

@@ -6,6 +6,7 @@ import { type Clock, Status } from '../../../src/base/index.ts';
 import { RealClock } from '../../../src/node/index.ts';
 import { GrpcJsServer } from '../../../src/wire/grpc-js/server.ts';
 import {
+  type CallMetadata,
   type CallStatus,
   type ClientCall,
   ClientConnection,
@@ -15,7 +16,17 @@ import {
 import { FrameFlag, FrameType, frame, grpcMessage, windowUpdate } from '../../bench/http2-frame.ts';
 import { signal } from '../../support/signal.ts';
 import { SteppedClock } from '../../support/stepped-clock.ts';
-import { bytes, duplex, echo, METHOD, OTHER, serverStream, text, WireFixture } from '../../support/wire-fixture.ts';
+import {
+  bytes,
+  duplex,
+  echo,
+  METHOD,
+  OTHER,
+  serverStream,
+  text,
+  unary,
+  WireFixture,
+} from '../../support/wire-fixture.ts';
 
 const ANSWER_BYTES_MAX = 1024 * 1024;
 const INTERVAL_MS = 10_000;
@@ -48,16 +59,20 @@ interface Heard {
   readonly end: Promise<CallStatus>;
 }
 
-function converse(connection: ClientConnection, onMessage: () => void = () => {}): Heard {
+function converse(connection: ClientConnection, onMessage: () => void = () => {}, metadata?: CallMetadata): Heard {
   const messages: string[] = [];
   const end = signal<CallStatus>();
-  const call = connection.call(METHOD, {
-    message: (message) => {
-      messages.push(text(message));
-      onMessage();
+  const call = connection.call(
+    METHOD,
+    {
+      message: (message) => {
+        messages.push(text(message));
+        onMessage();
+      },
+      ended: end.resolve,
     },
-    ended: end.resolve,
-  });
+    metadata,
+  );
   cleanups.push(() => call.cancel());
   return { call, messages, end: end.promise };
 }
@@ -75,6 +90,21 @@ describe.each([
     const answers = questions.map((question) => connection.ask(METHOD, bytes(question), LONG_MS));
     expect((await Promise.all(answers)).map(text)).toEqual(questions);
     expect(connection.isOpen).toBe(true);
+  });
+
+  test('metadata may take several frames; too much of it fails only its call', async () => {
+    const { port } = await fixture.serve({ [METHOD]: unary((_request, call) => bytes(call.metadata.get('a') ?? '')) });
+    const connection = open(port);
+    const begin = (value: string): Heard => converse(connection, undefined, new Map([['a', value]]));
+    expect(() => begin('x'.repeat(70_000))).toThrow('the metadata is too large');
+    for (const length of [16_000, 16_384, 40_000, 60_000]) {
+      const value = ''.padEnd(length, 'abcdefg');
+      const { call, messages, end } = begin(value);
+      call.write(bytes(''));
+      call.end();
+      expect((await end).code).toBe(Status.ok);
+      expect(messages).toEqual([value]);
+    }
   });
 
   test('a conversation ends with a status after both sides have finished', async () => {
