@@ -27,6 +27,9 @@ export interface SplitWatchOptions {
   readonly reached: (revision: number) => Promise<void>;
 }
 
+/** Automatic ids go on behind a client's own, but not behind one that leaves them little room below 2^53. */
+const FOLLOWED_ID_MAX: number = 2 ** 52;
+
 export class SplitWatch {
   readonly #options: SplitWatchOptions;
   readonly #stream: DuplexStream;
@@ -139,10 +142,10 @@ export class SplitWatch {
       // An id that is in use goes to its side, which refuses it.
       const side = this.#sideOf.get(request.watchId) ?? (isHere ? this.#here : this.#openUpstream());
       if (this.#sides.some((other) => other !== side && other.creations > 0)) return false;
-      this.#lastId = Math.max(this.#lastId + 1, request.watchId);
-      const id = request.watchId || this.#lastId;
+      this.#lastId = Math.max(this.#lastId + 1, request.watchId < FOLLOWED_ID_MAX ? request.watchId : 0);
+      while (this.#sideOf.has(this.#lastId)) this.#lastId++;
       side.creations++;
-      side.deliver(withWatchId(message, id));
+      side.deliver(request.watchId === 0 ? withWatchId(message, this.#lastId) : message);
     } else if (request.kind === 'cancel') {
       return this.#cancel(Number(request.watchId), message);
     } else {

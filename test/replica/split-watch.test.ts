@@ -20,10 +20,15 @@ const nothing = (): void => undefined;
 /** Keys are named after their sides. `got` lists what the sides have received. */
 function split() {
   const got: string[] = [];
+  const ids: number[] = [];
   const sides = new Map<string, DuplexStream>();
   const side = (name: string) => (stream: DuplexStream) => {
     sides.set(name, stream);
-    stream.onMessage((message) => got.push(`${name} ${decodeWatchRequest(message).kind}`));
+    stream.onMessage((message) => {
+      const request = decodeWatchRequest(message);
+      got.push(`${name} ${request.kind}`);
+      if (request.kind === 'create') ids.push(request.watchId);
+    });
     stream.onHalfClose(() => got.push(`${name} end`));
   };
   let send: (message: Bytes) => void = nothing;
@@ -49,9 +54,10 @@ function split() {
   ).serve();
   return {
     got,
+    ids,
     halfClose,
-    create: (key: string) =>
-      send(pb.WatchRequest.encode({ create_request: { key: Buffer.from(key), watch_id: 7 } }).finish()),
+    create: (key: string, id = 7) =>
+      send(pb.WatchRequest.encode({ create_request: { key: Buffer.from(key), watch_id: id } }).finish()),
     cancel: () => send(pb.WatchRequest.encode({ cancel_request: { watch_id: 7 } }).finish()),
     answer: (name: string, ...answers: readonly object[]) => {
       for (const one of answers)
@@ -105,4 +111,10 @@ test('the end of the requests does not overtake one that waits', () => {
   halfClose();
   answer('here', CREATED);
   expect(got).toEqual(['here create', 'here cancel', 'here end']);
+});
+
+test.each([Number.MAX_SAFE_INTEGER, 2 ** 53, 2 ** 62])('automatic ids stay small after the id %d', (id) => {
+  const { ids, create } = split();
+  for (const asked of [7, id, 0, 0]) create('here', asked);
+  expect(ids).toEqual([7, id, 9, 10]);
 });
