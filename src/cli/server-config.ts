@@ -230,9 +230,9 @@ function addresses(settings: Settings, tls: TlsConfig): Addresses {
     namesPeerUrls: settings.isSet('initial-advertise-peer-urls'),
     advertiseClientUrls: advertise('advertise-client-urls'),
   };
-  // A member that listens elsewhere cannot be reached at the default address.
-  const isAdvertised = !settings.isSet('listen-client-urls') || settings.isSet('advertise-client-urls');
-  if (!isAdvertised) {
+  // A member that listens elsewhere cannot be reached at the default address. etcd does not check this in a file.
+  const source = settings.source('listen-client-urls');
+  if (source !== undefined && source !== 'file' && !settings.isSet('advertise-client-urls')) {
     throw new ConfigError('--advertise-client-urls is required when --listen-client-urls is set explicitly');
   }
   return all;

@@ -91,10 +91,6 @@ test.each([
   ['name: n1\n\tdata-dir: /d', 'c.yml: line 2: a tab at the beginning: YAML takes only spaces there.'],
   ['log-level: loud', 'c.yml: unknown level "loud": debug, info, warn, error, panic, fatal are known.'],
   ['client-transport-security: x', 'c.yml: line 1: client-transport-security must be a mapping.'],
-  [
-    'listen-client-urls: http://127.0.0.1:1',
-    'c.yml: --advertise-client-urls is required when --listen-client-urls is set explicitly.',
-  ],
 ])('a bad config file ends with 1: %s', (text, problem) => {
   expect(refusal(['--config-file=c.yml'], fromFile(text))).toBe(problem);
 });
@@ -218,4 +214,9 @@ test.each([
 test('the variable for the file may have quotes and a line end, as all others', () => {
   const environment = { ETCD_CONFIG_FILE: '"c.yml"\r' };
   expect(serve([], { environment, ...fromFile('name: n1') }).config.name).toBe('n1');
+});
+
+test('a file needs no advertise-client-urls, as for etcd', () => {
+  const { config } = serve(['--config-file=c.yml'], fromFile('listen-client-urls: http://127.0.0.1:1'));
+  expect(config.advertiseClientUrls).toEqual(['http://localhost:2379']);
 });
