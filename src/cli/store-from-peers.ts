@@ -17,6 +17,11 @@ import type { ServerConfig } from './server-config.ts';
 /** Pause between two rounds of asking all members. */
 const RETRY_MS = 1000;
 
+/** The list of the members is in the damaged store, so only the flags tell of them. */
+const NOBODY_TO_ASK: string =
+  'If the cluster has other members, first try a start with all of them in --initial-cluster: ' +
+  'the store is then rebuilt from one of them.';
+
 export interface RebuildOptions {
   readonly config: ServerConfig;
   readonly clock: Clock;
@@ -37,7 +42,11 @@ export async function startRebuilding<T>(start: () => Promise<T>, options: Rebui
   } catch (error) {
     const others = urlsOfOthers(config);
     const isDoubtful = error instanceof BackendDamagedError || error instanceof StoreDamagedError;
-    if (!isDoubtful || others.length === 0) throw error;
+    if (!isDoubtful) throw error;
+    if (others.length === 0) {
+      error.message = `${error.message.replace(/\.$/, '')}. ${NOBODY_TO_ASK}`;
+      throw error;
+    }
     logger.warn('the store is in doubt: taking the state of another member in its place', { error: error.message });
     await rebuild(others, options);
     return await start();
