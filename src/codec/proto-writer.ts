@@ -104,10 +104,10 @@ export class ProtoWriter {
     this.lengthPrefix(field, this.length - lengthBefore);
   }
 
-  /** An integer of at most 53 bits. 0 is left out. */
+  /** An integer. 0 is left out. */
   numberField(field: number, value: number): void {
     if (value === 0) return;
-    if (value < 0) this.#bigVarint(BigInt(value));
+    if (value < 0 || value > Number.MAX_SAFE_INTEGER) this.#bigVarint(BigInt(value));
     else this.#varint(value);
     this.#varint(field * 8);
   }

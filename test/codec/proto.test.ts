@@ -179,3 +179,14 @@ test('ten bytes hold 64 bits', () => {
   reader.next();
   expect(reader.bigint()).toBe(-1n);
 });
+
+test('a number of nine bytes is whole at the edge of a chunk', () => {
+  for (let filled = 110; filled <= 128; filled++) {
+    const writer = new ProtoWriter(128);
+    writer.raw(new Uint8Array(filled));
+    writer.numberField(1, 2 ** 62);
+    const reader = new ProtoReader(joined(writer.finish()));
+    reader.next();
+    expect(reader.bigint()).toBe(2n ** 62n);
+  }
+});
