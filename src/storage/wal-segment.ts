@@ -173,12 +173,13 @@ export class SpareSegments {
     this.#wake();
   }
 
-  /** Waits for the current attempt and closes the spare. */
+  /** Ends the current attempt and closes the spare. */
   async close(): Promise<void> {
     this.stop();
     const spare = this.#spare;
     this.#spare = undefined;
     if (spare === undefined) return;
+    this.#pace.isGivenUp = true;
     const [made] = await Promise.allSettled([spare]);
     if (made.status === 'fulfilled') await made.value.file.close();
   }

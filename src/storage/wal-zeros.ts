@@ -32,6 +32,7 @@ export async function fillWithZeros(file: DiskFile, from: number, to: number, pa
   for (let at = from; at < to; ) {
     const done = (at - from) / (to - from);
     await pace.pause(done);
+    if (pace.isGivenUp) return;
     const end = Math.min(at + (pace.isBehind(done) ? SLICE_BYTES : SLOW_SLICE_BYTES), to);
     writeZeros(file, at, end);
     await file.sync();
@@ -43,6 +44,8 @@ export async function fillWithZeros(file: DiskFile, from: number, to: number, pa
 export class Pace {
   readonly #clock: Clock | undefined;
   #due: number;
+  /** Nobody will use the file, so it stays unfinished. */
+  isGivenUp = false;
   #paused: { readonly done: number; readonly end: () => void } | undefined;
 
   /** Without a clock everything is due at once. */

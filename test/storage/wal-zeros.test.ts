@@ -44,3 +44,10 @@ test('neither a write that needs it nor the end waits for a pause', async () => 
   await wal.close();
   expect(wal.lastIndex).toBe(2);
 });
+
+test('the end does not finish it', async () => {
+  const { wal, spareMegabytes } = await halfFull();
+  await spareMegabytes();
+  await wal.close();
+  expect(await spareMegabytes()).toBeLessThanOrEqual(2);
+});
