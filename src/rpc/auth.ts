@@ -56,7 +56,6 @@ const CHANGES: readonly (readonly [string, Proposal['kind']])[] = [
   ['UserDelete', 'authUserDelete'],
   ['UserGrantRole', 'authUserGrantRole'],
   ['UserRevokeRole', 'authUserRevokeRole'],
-  ['RoleAdd', 'authRoleAdd'],
   ['RoleDelete', 'authRoleDelete'],
   ['RoleGrantPermission', 'authRoleGrantPermission'],
   ['RoleRevokePermission', 'authRoleRevokePermission'],
@@ -78,6 +77,7 @@ export function authMethods(options: AuthOptions): readonly (readonly [string, M
     unary('UserChangePassword', (request, call) => service.changePassword(request, call)),
     unary('UserGet', (request, call) => service.getUser(request, call)),
     unary('UserList', (_request, call) => service.listUsers(call)),
+    unary('RoleAdd', (request, call) => service.addRole(request, call)),
     unary('RoleGet', (request, call) => service.getRole(request, call)),
     unary('RoleList', (_request, call) => service.listRoles(call)),
   ];
@@ -96,6 +96,11 @@ class AuthService {
     return await this.#change({ kind, request, by: this.#options.callers.of(call), caller: call });
   }
 
+  async addRole(request: Bytes, call: CallContext): Promise<Message> {
+    checkLength(decodeMessage(pb.AuthRoleAddRequest, request).name ?? '');
+    return await this.change('authRoleAdd', request, call);
+  }
+
   async addUser(request: Bytes, call: CallContext): Promise<Message> {
     const asked = decodeMessage(pb.AuthUserAddRequest, request);
     const by = this.#options.callers.of(call);
@@ -103,6 +108,7 @@ class AuthService {
     // machine checks again.
     this.#member.auth.checkAdmin(by);
     if (!asked.name) throw new RequestError('userEmpty');
+    checkLength(asked.name);
     const noPassword = asked.options?.no_password === true;
     const passwordHash = noPassword
       ? ''
@@ -221,6 +227,14 @@ class AuthService {
   #header(): Readonly<Record<string, unknown>> {
     return headerFields(headerOf(this.#member));
   }
+}
+
+/** In a snapshot the name of a user or role is a key of bbolt, which has this limit. */
+const NAME_BYTES_MAX = 32_768;
+
+function checkLength(name: string): void {
+  if (Buffer.byteLength(name) <= NAME_BYTES_MAX) return;
+  throw new CallError({ code: Status.invalidArgument, message: `a name may have at most ${NAME_BYTES_MAX} bytes` });
 }
 
 const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z0-9]{53}$/;

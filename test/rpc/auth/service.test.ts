@@ -58,3 +58,12 @@ test('a member without the private key says why it gives no token', async () => 
     message: 'auth: token signing attempted with verify-only key',
   });
 });
+
+test.each([
+  ['UserAdd', pb.AuthUserAddRequest],
+  ['RoleAdd', pb.AuthRoleAddRequest],
+] as const)('%s refuses a name that no snapshot could hold', async (method, request) => {
+  const { ask } = await service();
+  await ask(method, request.encode({ name: 'é'.repeat(16_384) }));
+  await expect(ask(method, request.encode({ name: 'é'.repeat(16_385) }))).rejects.toThrow('at most 32768 bytes');
+});
