@@ -24,6 +24,7 @@ export interface Monitored extends Member {
   readonly watchable: WatchableStore;
   /** Further checks of /readyz. */
   readonly readiness?: Checks;
+  readonly upstreamAuth?: { readonly isOn: boolean };
 }
 
 export interface MonitoringOptions {
@@ -87,6 +88,7 @@ function routesOf(clock: Clock, node: Monitored, { metrics }: MemberMetrics): Re
     member: node,
     clock,
     readiness: node.readiness,
+    upstreamAuth: node.upstreamAuth,
     observer: {
       health: (isHealthy) => {
         if (isHealthy) metrics.counts.healthSuccesses++;

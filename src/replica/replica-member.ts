@@ -25,6 +25,7 @@ import type { CopiedState } from './copied-state.ts';
 import type { CopyDisk } from './copy-disk.ts';
 import type { Lag } from './lag.ts';
 import type { Questions } from './questions.ts';
+import type { Rights } from './rights.ts';
 import type { Upstream } from './upstream.ts';
 
 export interface ReplicaMemberOptions {
@@ -38,6 +39,7 @@ export interface ReplicaMemberOptions {
   readonly lag: Lag;
   readonly upstream: Pick<Upstream, 'leader' | 'link'>;
   readonly disk: CopyDisk;
+  readonly rights: Rights;
 }
 
 const refused = (): Promise<never> => Promise.reject(new RequestError('notCapable'));
@@ -48,6 +50,7 @@ export class ReplicaMember implements Member {
   readonly isLearner = false;
   /** Always off: rights.ts asks the upstream what a caller may see. */
   readonly auth: AuthStore = new AuthStore({ getState: () => undefined, putState: () => undefined });
+  readonly upstreamAuth: Pick<Rights, 'isOn'>;
   readonly identification: Identification;
   readonly changes: MembershipChanges = {
     add: refused,
@@ -73,6 +76,7 @@ export class ReplicaMember implements Member {
 
   constructor(options: ReplicaMemberOptions) {
     const { clock, questions, lag } = options;
+    this.upstreamAuth = options.rights;
     this.#options = options;
     this.clusterId = options.clusterId;
     this.memberId = options.memberId;

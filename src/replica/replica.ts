@@ -101,7 +101,7 @@ export class Replica {
       },
       upstream.identity.nobody,
     );
-    this.member = new ReplicaMember({ ...parts, disk, clusterId: upstream.clusterId });
+    this.member = new ReplicaMember({ ...parts, disk, rights: this.rights, clusterId: upstream.clusterId });
     this.#follower = new Follower({
       ...parts,
       introduction: introductionText(this.member.memberId, options.introduction),

@@ -71,6 +71,9 @@ test('callers have their permissions of the upstream, also after these change', 
   await watch.created;
   await alice.put('/app/b', '2');
   expect((await first).value?.kv.value.toString()).toBe('2');
+  const shown = await (await fetch(`http://${replica.server.endpoint}/debug/watchers`)).text();
+  expect(JSON.parse(shown)).toHaveLength(1);
+  expect(shown).not.toContain('/app/');
 
   await using root = connect({ endpoints: through, credentials: ROOT });
   expect((await root.hashKv()).hash).toBeGreaterThan(0);

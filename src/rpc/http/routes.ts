@@ -10,6 +10,8 @@ export interface HttpRoutesOptions extends ProbeOptions {
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
   /** The content of /debug/watchers. */
   readonly watchers: () => readonly object[];
+  /** Given by a replica, whose own auth store is empty. */
+  readonly upstreamAuth?: { readonly isOn: boolean } | undefined;
 }
 
 const json = (value: unknown): HttpAnswer => ({
@@ -23,8 +25,8 @@ const version: HttpHandler = () =>
   json({ etcdserver: SERVER_VERSION, etcdcluster: CLUSTER_VERSION, storage: STORAGE_VERSION });
 
 /** Nobody signs in for this page, so with auth on it names neither keys nor users. */
-function shownWatchers({ member, watchers }: HttpRoutesOptions): readonly object[] {
-  if (!member.auth.enabled) return watchers();
+function shownWatchers({ member, upstreamAuth, watchers }: HttpRoutesOptions): readonly object[] {
+  if (!(upstreamAuth?.isOn ?? member.auth.enabled)) return watchers();
   return watchers().map((watcher) => ({ ...watcher, range: undefined, user: undefined }));
 }
 
