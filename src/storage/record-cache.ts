@@ -31,7 +31,7 @@ const SHARED_ENTRY_BYTES_MAX = SLAB_BYTES / 8;
 const GENERATIONS = 4;
 /**
  * The first size of a generation's table. It grows only if more records wait to be written, and a quarter of it stays
- * free. A search for a free slot looks at the records in all that it passes.
+ * free.
  */
 const SLOTS = 1 << 19;
 
@@ -44,6 +44,9 @@ const DELETED = 0xffff_ffff;
 const OFFSET_BITS = 13;
 const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
 const SLABS_MAX = (1 << 19) - 1;
+
+const FREE = 0;
+const tagOf = (hash: number): number => (hash >>> 24) | 1;
 
 class Slab {
   readonly bytes: Bytes;
@@ -65,6 +68,8 @@ class Slab {
 /** Records that are dropped together. */
 class Generation {
   #slots: Uint32Array;
+  /** For each slot some bits of its record's hash, or FREE. A search passes most slots without reading their slabs. */
+  #tags: Bytes;
   readonly #slabs: Slab[] = [];
   /** The slab that new records go into, if there is one. */
   #shared = -1;
@@ -78,6 +83,7 @@ class Generation {
   /** `slots` is a power of two. */
   constructor(slots: number) {
     this.#slots = new Uint32Array(slots);
+    this.#tags = new Uint8Array(slots);
   }
 
   /** Whether the next record needs a larger table. */
@@ -87,9 +93,11 @@ class Generation {
 
   /** The record's slab, and its offset in `at`; undefined if it is not here. */
   find(hash: number, main: number, sub: number): Slab | undefined {
-    const slot = this.#slots[this.#slotOf(hash, main, sub)] as number;
-    this.at = (slot & OFFSET_MASK) * 8;
-    return slot === 0 ? undefined : this.#slabAt(slot);
+    const slot = this.#slotOf(hash, main, sub);
+    if (this.#tags[slot] === FREE) return undefined;
+    const at = this.#slots[slot] as number;
+    this.at = (at & OFFSET_MASK) * 8;
+    return this.#slabAt(at);
   }
 
   /** Makes room for a record. Returns its slab, and its offset in `at`. */
@@ -104,7 +112,8 @@ class Generation {
     slab.words[offset / 4 + 2] = sub;
     slab.words[offset / 4 + 3] = length;
     const slot = this.#slotOf(hash, main, sub);
-    if (this.#slots[slot] === 0) this.count++;
+    if (this.#tags[slot] === FREE) this.count++;
+    this.#tags[slot] = tagOf(hash);
     this.#slots[slot] = (place + 1) * (1 << OFFSET_BITS) + offset / 8;
     this.at = offset;
     return slab;
@@ -112,7 +121,7 @@ class Generation {
 
   #placeFor(entryBytes: number): number {
     const isShared = entryBytes <= SHARED_ENTRY_BYTES_MAX;
-    const shared = this.#slabs[this.#shared];
+    const shared = this.#shared < 0 ? undefined : this.#slabs[this.#shared];
     if (isShared && shared !== undefined && shared.used + entryBytes <= shared.bytes.length) return this.#shared;
     const slabBytes = isShared ? SLAB_BYTES : entryBytes;
     assert(this.#slabs.length < SLABS_MAX, 'too many records wait to be written');
@@ -126,8 +135,10 @@ class Generation {
   #slotOf(hash: number, main: number, sub: number): number {
     const mask = this.#slots.length - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
+      const tag = this.#tags[slot];
+      if (tag === FREE) return slot;
+      if (tag !== tagOf(hash)) continue;
       const at = this.#slots[slot] as number;
-      if (at === 0) return slot;
       const slab = this.#slabAt(at);
       const unit = at & OFFSET_MASK;
       if (slab.doubles[unit] === main && slab.words[2 * unit + 2] === sub) return slot;
@@ -137,13 +148,16 @@ class Generation {
   #grow(): void {
     const old = this.#slots;
     this.#slots = new Uint32Array(old.length * 2);
+    this.#tags = new Uint8Array(old.length * 2);
     const mask = this.#slots.length - 1;
     for (const at of old) {
       if (at === 0) continue;
       const slab = this.#slabAt(at);
       const unit = at & OFFSET_MASK;
-      let slot = recordHash(slab.doubles[unit] as number, slab.words[2 * unit + 2] as number) & mask;
-      while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
+      const hash = recordHash(slab.doubles[unit] as number, slab.words[2 * unit + 2] as number);
+      let slot = hash & mask;
+      while (this.#tags[slot] !== FREE) slot = (slot + 1) & mask;
+      this.#tags[slot] = tagOf(hash);
       this.#slots[slot] = at;
     }
   }
