@@ -114,8 +114,13 @@ export class BlockReader {
   }
 
   number(): number {
-    let value = 0;
-    for (let scale = 1; ; scale *= 0x80) {
+    const first = this.#bytes[this.#at++] ?? 0x80;
+    return first < 0x80 ? first : this.#longNumber(first);
+  }
+
+  #longNumber(first: number): number {
+    let value = first & 0x7f;
+    for (let scale = 0x80; ; scale *= 0x80) {
       const byte = this.#bytes[this.#at++];
       if (byte === undefined) throw new StoreDamagedError('the saved index ends within a number');
       value += (byte & 0x7f) * scale;

@@ -9,7 +9,7 @@
  * A key has a past if a compaction may find something to remove: revisions before the newest, or a delete.
  *
  * Each page knows the page above it, so a change goes up from the leaf, through three pages if there are ten million
- * keys.
+ * keys. Changes in a row to one leaf go up together: when another leaf changes, or when the sums are needed.
  */
 
 import type { Pages } from './pages.ts';
@@ -32,6 +32,8 @@ export class PageSums {
   readonly #leaves: Pages;
   readonly #inner: Pages;
   readonly #traitsOf: TraitsOf;
+  /** Changes that the pages do not have yet. Leaf 0: there are none. */
+  readonly #pending = { leaf: 0, alive: 0, pasts: 0, revision: 0 };
 
   constructor(leaves: Pages, inner: Pages, traitsOf: TraitsOf) {
     this.#leaves = leaves;
@@ -40,15 +42,18 @@ export class PageSums {
   }
 
   aliveIn(pages: Pages, page: number): number {
+    this.#settle();
     return pages.wordsOf(page)[pages.sumsAt(page) + ALIVE] as number;
   }
 
   pastsIn(pages: Pages, page: number): number {
+    this.#settle();
     return pages.wordsOf(page)[pages.sumsAt(page) + PASTS] as number;
   }
 
   /** No key of the page has changed after this revision. */
   newestIn(pages: Pages, page: number): number {
+    this.#settle();
     const at = pages.sumsAt(page);
     const words = pages.wordsOf(page);
     return (words[at + NEWEST] as number) + (words[at + NEWEST_HIGH] as number) * WORD;
@@ -56,8 +61,20 @@ export class PageSums {
 
   /** The traits of a key in the leaf were `before`, and are `after` since this revision. */
   changed(leaf: number, before: number, after: number, revision: number): void {
-    const alive = (after & IS_ALIVE) - (before & IS_ALIVE);
-    const pasts = ((after & HAS_PAST) - (before & HAS_PAST)) / HAS_PAST;
+    const pending = this.#pending;
+    if (leaf !== pending.leaf) this.#settle();
+    pending.leaf = leaf;
+    pending.alive += (after & IS_ALIVE) - (before & IS_ALIVE);
+    pending.pasts += ((after & HAS_PAST) - (before & HAS_PAST)) / HAS_PAST;
+    if (revision > pending.revision) pending.revision = revision;
+  }
+
+  /** Must come before anything else reads or writes the sums. */
+  #settle(): void {
+    const pending = this.#pending;
+    const { leaf, alive, pasts, revision } = pending;
+    if (leaf === 0) return;
+    pending.leaf = pending.alive = pending.pasts = pending.revision = 0;
     const low = revision >>> 0;
     const high = (revision - low) / WORD;
     let pages = this.#leaves;
@@ -68,7 +85,7 @@ export class PageSums {
       if (newestHigh < high || (newestHigh === high && (words[at + NEWEST] as number) < low)) {
         words[at + NEWEST] = low;
         words[at + NEWEST_HIGH] = high;
-      } else if (before === after) {
+      } else if (alive === 0 && pasts === 0) {
         // The pages above have heard of this revision.
         return;
       }
@@ -80,6 +97,7 @@ export class PageSums {
 
   /** Sets the page above; 0 for the root. */
   setParent(pages: Pages, page: number, parent: number): void {
+    this.#settle();
     pages.wordsOf(page)[pages.sumsAt(page) + PARENT] = parent;
   }
 
@@ -121,6 +139,7 @@ export class PageSums {
   }
 
   #add(pages: Pages, page: number, toPages: Pages, to: number): void {
+    this.#settle();
     const words = toPages.wordsOf(to);
     const at = toPages.sumsAt(to);
     words[at + ALIVE] = (words[at + ALIVE] as number) + this.aliveIn(pages, page);
@@ -132,6 +151,7 @@ export class PageSums {
   }
 
   #divide(pages: Pages, page: number, next: number, alive: number, pasts: number): void {
+    this.#settle();
     const words = pages.wordsOf(page);
     const at = pages.sumsAt(page);
     const nextWords = pages.wordsOf(next);

@@ -90,7 +90,8 @@ export class Pages {
       page = this.#count++;
       makeRoom(this.#words, page, PAGE_WORDS, CHUNK_PAGES);
       const chunk = page >>> CHUNK_BITS;
-      this.#bytes[chunk] = new Uint8Array((this.#words[chunk] as Uint32Array).buffer);
+      const words = this.#words[chunk] as Uint32Array;
+      if (this.#bytes[chunk]?.length !== words.byteLength) this.#bytes[chunk] = new Uint8Array(words.buffer);
     }
     this.#begin(page, this.#key, 0);
     this.setLink(page, 0);
@@ -175,7 +176,8 @@ export class Pages {
     if (prefixLength > 0 && this.#compareToPrefix(page, key) !== 0) return false;
     const count = words[base + COUNT] as number;
     const slotAt = base + SLOTS + SLOT_WORDS * count;
-    const [head, last] = [key.headAt(prefixLength), words[slotAt - SLOT_WORDS] as number];
+    const head = key.headAt(prefixLength);
+    const last = words[slotAt - SLOT_WORDS] as number;
     if (head < last || (head === last && this.#compareRest(page, words[slotAt - 1] as number, key) <= 0)) return false;
     const at = (words[base + LOW] as number) - this.#cellWordsOf(key.length, prefixLength);
     if (slotAt - base + SLOT_WORDS > at) return false;
@@ -289,7 +291,7 @@ export class Pages {
     const base = baseOf(page);
     const count = words[base + COUNT] as number;
     const old = this.#old;
-    for (let i = 0; i < PAGE_WORDS; i++) old[i] = words[base + i] as number;
+    old.set(words.subarray(base, base + PAGE_WORDS));
     this.#begin(page, like, prefixLength);
     const key = this.#key;
     for (let slot = 0; slot < count; slot++) {
