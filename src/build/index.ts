@@ -2,3 +2,4 @@
 
 export { withLazyAssertions } from './lazy-assertions.ts';
 export { withPlainMembers } from './plain-members.ts';
+export { inAscii, withImportFunction } from './script-form.ts';

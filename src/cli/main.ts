@@ -1,19 +1,11 @@
 #!/usr/bin/env node
-/**
- * The server's entry: reads the configuration, opens the log, starts the server. Only this file has argv and exit
- * codes.
- */
+/** The program's entry: chooses the command. Each command loads only what it needs. */
 
 import { writeSync } from 'node:fs';
-import type { Logger } from '../base/index.ts';
-import { compileSooner, createLogger } from '../ops/index.ts';
 import { versionProblem } from './node-version.ts';
-import type { Note } from './note.ts';
-import { parse } from './parse.ts';
-import { startFields } from './start-fields.ts';
+import type { ProgramIo } from './program-io.ts';
 import { readText } from './text-file.ts';
 import type { Runtime } from './usage.ts';
-import { welcome } from './welcome.ts';
 
 const STDOUT = 1;
 const STDERR = 2;
@@ -35,15 +27,18 @@ function runtime({ version }: Manifest): Runtime {
   };
 }
 
-function write(notes: readonly Note[], logger: Logger): void {
-  for (const { level, message, fields } of notes) logger[level](message, fields);
-}
+const IO: ProgramIo = {
+  environment: process.env,
+  readFile: readText,
+  out: (text) => void writeSync(STDOUT, text),
+  err: (text) => void writeSync(STDERR, text),
+};
 
 async function main(): Promise<number> {
   const manifest = JSON.parse(readText(new URL('../../package.json', import.meta.url))) as Manifest;
   const problem = versionProblem(process.version, manifest.engines.node);
   if (problem !== undefined) {
-    writeSync(STDERR, `${problem}\n`);
+    IO.err(`${problem}\n`);
     return 1;
   }
   // Deprecations concern library authors, not readers of the log: grpc-js uses a peer's address where TLS expects a
@@ -52,54 +47,25 @@ async function main(): Promise<number> {
   if (process.argv[2] === 'snapshot') return await snapshot(process.argv.slice(3));
   const program = runtime(manifest);
   if (process.argv[2] === 'replica') return await replica(process.argv.slice(3), program);
-  const parsed = parse(process.argv.slice(2), process.env, readText, program);
-  const early = createLogger({ level: 'info', format: 'json', outputs: ['default'] });
-  if (parsed.kind === 'exit') {
-    if (parsed.stderr !== '') writeSync(STDERR, parsed.stderr);
-    if (parsed.stdout !== '') writeSync(STDOUT, parsed.stdout);
-    write(parsed.notes, early);
-    return parsed.code;
-  }
-  let logger: Logger;
-  try {
-    logger = createLogger(parsed.config.log);
-  } catch (error) {
-    early.error('cannot open the log', { error });
-    return 1;
-  }
-  logger.info('starting the server', startFields(parsed.config, program));
-  write(parsed.notes, logger);
-  try {
-    // Loaded only here, so that --version answers quickly.
-    const { startServer } = await import('./server.ts');
-    await startServer(parsed.config, logger, process.env, () => {
-      if (process.stdout.isTTY) process.stdout.write(welcome(parsed.config));
-    });
-    return 0;
-  } catch (error) {
-    logger.fatal('the server stops', { error });
-    return 1;
-  }
+  return await member(process.argv.slice(2), program);
+}
+
+async function member(argv: readonly string[], program: Runtime): Promise<number> {
+  const { loadScript, MEMBER_SCRIPT } = await import('./script.ts');
+  // There is no script if this runs from the sources.
+  const built = loadScript(MEMBER_SCRIPT)?.exports as typeof import('./member-command.ts') | undefined;
+  const { memberCommand } = built ?? (await import('./member-command.ts'));
+  return await memberCommand(argv, program, IO);
 }
 
 async function snapshot(argv: readonly string[]): Promise<number> {
-  const { snapshotCommand } = await import('./snapshot-command.ts');
-  compileSooner();
-  return await snapshotCommand(argv, {
-    logger: createLogger({ level: 'info', format: 'json', outputs: ['default'] }),
-    out: (text) => void writeSync(STDOUT, text),
-    err: (text) => void writeSync(STDERR, text),
-  });
+  const { snapshotProgram } = await import('./snapshot-command.ts');
+  return await snapshotProgram(argv, IO);
 }
 
 async function replica(argv: readonly string[], program: Runtime): Promise<number> {
   const { replicaCommand } = await import('./replica-command.ts');
-  return await replicaCommand(argv, program, {
-    environment: process.env,
-    readFile: readText,
-    out: (text) => void writeSync(STDOUT, text),
-    err: (text) => void writeSync(STDERR, text),
-  });
+  return await replicaCommand(argv, program, IO);
 }
 
 process.exitCode = await main();

@@ -2,20 +2,16 @@
 
 import { compileSooner, createLogger } from '../ops/index.ts';
 import { ConfigError } from './note.ts';
-import { type ReplicaConfig, type ReplicaSources, replicaConfig } from './replica-config.ts';
+import type { ProgramIo } from './program-io.ts';
+import { type ReplicaConfig, replicaConfig } from './replica-config.ts';
 import { REPLICA_USAGE } from './replica-flags.ts';
 import type { Runtime } from './usage.ts';
 
 const EXIT_ERROR = 1;
 const EXIT_BAD_FLAGS = 2;
 
-export interface ReplicaIo extends ReplicaSources {
-  readonly out: (text: string) => void;
-  readonly err: (text: string) => void;
-}
-
 /** `argv` begins after the word `replica`. Resolves to the exit code. */
-export async function replicaCommand(argv: readonly string[], runtime: Runtime, io: ReplicaIo): Promise<number> {
+export async function replicaCommand(argv: readonly string[], runtime: Runtime, io: ProgramIo): Promise<number> {
   if (argv.some((word) => /^--?h(?:elp)?$/.test(word))) {
     io.out(REPLICA_USAGE);
     return 0;

@@ -10,7 +10,9 @@
 
 import { parseArgs } from 'node:util';
 import { type Logger, messageOf } from '../base/index.ts';
+import { compileSooner, createLogger } from '../ops/index.ts';
 import { parseValue } from './flag-value.ts';
+import type { ProgramIo } from './program-io.ts';
 import { restoreFile } from './snapshot-restore.ts';
 import { snapshotStatus } from './snapshot-status.ts';
 
@@ -42,6 +44,15 @@ export interface CommandIo {
   readonly logger: Logger;
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
+}
+
+/** Runs the command in a process that does nothing else. */
+export function snapshotProgram(argv: readonly string[], io: ProgramIo): Promise<number> {
+  compileSooner();
+  return snapshotCommand(argv, {
+    ...io,
+    logger: createLogger({ level: 'info', format: 'json', outputs: ['default'] }),
+  });
 }
 
 /** `argv` begins after the word `snapshot`. Resolves to the exit code. */

@@ -4,7 +4,6 @@
  * otherwise systemd accepts it from the main process only.
  */
 
-import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Logger } from '../base/index.ts';
 
@@ -14,6 +13,8 @@ type Environment = Readonly<Record<string, string | undefined>>;
 export async function tellReady(env: Environment, logger: Logger): Promise<void> {
   const path = env['NOTIFY_SOCKET'] ?? '';
   if (path === '') return;
+  // Loaded only here, because most members do without it.
+  const { execFile } = process.getBuiltinModule('node:child_process');
   try {
     await promisify(execFile)('systemd-notify', ['--ready'], { env: { ...env } });
   } catch (error) {

@@ -59,9 +59,13 @@ const OUTPUT_CHARACTERS_MAX = 8 * 1024;
 const SETTLED_SHARE = 0.005;
 const SETTLE_CHECKS_MAX = 15;
 
+/** Changes no flag of V8 before the signal: the member could not use its bytecode then. */
 const GC_ON_SIGNAL = `data:text/javascript,${encodeURIComponent(
-  `import v8 from 'node:v8'; import vm from 'node:vm';
-   v8.setFlagsFromString('--expose-gc'); const gc = vm.runInNewContext('gc'); process.on('SIGUSR2', () => gc());`,
+  `let gc;
+   process.on('SIGUSR2', () => {
+     process.getBuiltinModule('v8').setFlagsFromString('--expose-gc');
+     (gc ??= process.getBuiltinModule('vm').runInNewContext('gc'))();
+   });`,
 )}`;
 
 export class BenchServer implements AsyncDisposable {

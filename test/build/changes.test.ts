@@ -3,7 +3,7 @@
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { assert } from '../../src/base/index.ts';
-import { withLazyAssertions, withPlainMembers } from '../../src/build/index.ts';
+import { inAscii, withImportFunction, withLazyAssertions, withPlainMembers } from '../../src/build/index.ts';
 
 const resultOf = (code: string): unknown => runInNewContext(code, { assert });
 
@@ -54,4 +54,15 @@ test('an assertion checks its condition once, and makes its message only if it f
   expect(resultOf(code(true))).toBe(1);
   expect(() => resultOf(code(false))).toThrow('n is 1');
   expect(code(true).split('\n')).toHaveLength(3);
+});
+
+test('import() becomes a call of importModule, but not in a text', () => {
+  const code = withImportFunction('a.js', 'const a = "😀 import(1)"; import(a) + import ("b");');
+  expect(runInNewContext(code, { importModule: (name: string) => `<${name}>` })).toBe('<😀 import(1)><b>');
+});
+
+test('code in ASCII has the same texts, names and patterns', () => {
+  const code = 'const µs = "Ā😀"; [µs, `é`, /^[“”]$/.test("”"), /^😀$/u.test("😀")].join();';
+  expect(inAscii(code)).toMatch(/^[ -~]+$/);
+  expect(resultOf(inAscii(code))).toBe(resultOf(code));
 });

@@ -82,7 +82,7 @@ describe('the package', () => {
 
   test('has neither tests nor sources, and needs no development dependency', async () => {
     const files = await readdir(join(app, 'node_modules/watchraft'), { recursive: true, withFileTypes: true });
-    const odd = files.filter((file) => file.isFile() && !/\.(js|json|proto|md|d\.ts)$|^LICENSE$/.test(file.name));
+    const odd = files.filter((file) => file.isFile() && !/\.(c?js|json|proto|md|d\.ts)$|^LICENSE$/.test(file.name));
     expect(odd.filter(({ parentPath }) => !parentPath.includes('dist/console'))).toEqual([]);
     // The console is there as it is served.
     expect(odd.map(({ name }) => name)).toContain('index.html.br');

@@ -60,27 +60,27 @@ function grow(): number[][] {
 
 const NODES = grow();
 const NO_SYMBOL = -1;
+const NOT_FILLED = -2;
 const FAILED = 0xffff;
 
-/** Indexed by node * 16 + nibble: the node reached, and the symbol met on the way. */
+/** Indexed by node * 16 + nibble: the node reached, and the symbol met on the way. Filled at first use. */
 const NEXT: Uint16Array = new Uint16Array(NODES.length * 16);
-const SYMBOL: Int16Array = new Int16Array(NODES.length * 16);
-for (let node = 0; node < NODES.length; node++) {
-  for (let nibble = 0; nibble < 16; nibble++) {
-    let reached = node;
-    let symbol = NO_SYMBOL;
-    for (let bit = 3; bit >= 0 && reached !== FAILED; bit--) {
-      const child = NODES[reached]?.[(nibble >>> bit) & 1] ?? 0;
-      if (child >= 0) reached = child;
-      else if (~child === EOS) reached = FAILED;
-      else {
-        symbol = ~child;
-        reached = 0;
-      }
+const SYMBOL: Int16Array = new Int16Array(NODES.length * 16).fill(NOT_FILLED);
+
+function fillStep(node: number, nibble: number): void {
+  let reached = node;
+  let symbol = NO_SYMBOL;
+  for (let bit = 3; bit >= 0 && reached !== FAILED; bit--) {
+    const child = NODES[reached]?.[(nibble >>> bit) & 1] ?? 0;
+    if (child >= 0) reached = child;
+    else if (~child === EOS) reached = FAILED;
+    else {
+      symbol = ~child;
+      reached = 0;
     }
-    NEXT[node * 16 + nibble] = reached;
-    SYMBOL[node * 16 + nibble] = symbol;
   }
+  NEXT[node * 16 + nibble] = reached;
+  SYMBOL[node * 16 + nibble] = symbol;
 }
 
 /** Nodes where a text may end: at the end of a symbol, or up to seven bits into EOS, which is all ones. */
@@ -96,6 +96,7 @@ export function huffmanDecoded(bytes: Uint8Array, from: number, to: number): str
     const byte = bytes[at] ?? 0;
     for (let shift = 4; shift >= 0; shift -= 4) {
       const step = node * 16 + ((byte >>> shift) & 15);
+      if (SYMBOL[step] === NOT_FILLED) fillStep(node, step & 15);
       const symbol = SYMBOL[step] ?? NO_SYMBOL;
       if (symbol !== NO_SYMBOL) text[length++] = symbol;
       node = NEXT[step] ?? FAILED;

@@ -1,0 +1,10 @@
+/** What a command gets from its process. */
+
+import type { Environment } from './environment.ts';
+
+export interface ProgramIo {
+  readonly environment: Environment;
+  readonly readFile: (path: string) => string;
+  readonly out: (text: string) => void;
+  readonly err: (text: string) => void;
+}
