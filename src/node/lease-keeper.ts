@@ -43,6 +43,11 @@ const PROMOTION_STEP_LEASES = 256;
  * had to be reset first.
  */
 const RENEWAL_PASSES_MAX = 4;
+/**
+ * Names the grant of a lease from a snapshot of etcd. Its 0 would be left out of the revocation, which would then end
+ * any lease with the id. Entry 1 grants no lease, so it matches only one whose grant is unknown.
+ */
+const BEFORE_ALL_GRANTS = 1;
 
 /** For the metrics. */
 export interface LeaseCounts {
@@ -257,7 +262,7 @@ export class LeaseKeeper {
       if (this.#options.leases().get(id) === lease) lessor.retry(id, this.#options.clock.now(), mayBeLogged);
     };
     try {
-      const request = encodeLeaseRevoke({ kind: 'leaseRevoke', id, grantedAt: lease?.grantedAt });
+      const request = encodeLeaseRevoke({ kind: 'leaseRevoke', id, grantedAt: lease?.grantedAt || BEFORE_ALL_GRANTS });
       const outcome = await this.#options.proposer.proposeAsLeader(term, {
         kind: 'leaseRevoke',
         request,

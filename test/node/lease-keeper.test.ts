@@ -289,25 +289,32 @@ test('a stopped member refuses keepalives', async () => {
   expect(await codeOf(node.leases.renew([7n]))).toBe('stopped');
 });
 
-test('a new lease does not end with an earlier one of the same id', async () => {
-  const { leader } = await started();
-  const ids = Array.from({ length: 130 }, (_, i) => BigInt(i + 1));
-  await Promise.all(ids.map((id) => grant(leader, id, 5)));
-  for (const one of cluster.members) {
-    for (const other of cluster.members) {
-      cluster.network.setLink(raftId(one.id), raftId(other.id), { delayMsMin: 5, delayMsMax: 5 });
+test.each(['granted', 'imported'])(
+  'a new lease does not end with an earlier, %s one of the same id',
+  async (origin) => {
+    const { leader } = await started();
+    const ids = Array.from({ length: 130 }, (_, i) => BigInt(i + 1));
+    await Promise.all(ids.map((id) => grant(leader, id, 5)));
+    for (const one of cluster.members) {
+      await list(one);
+      if (origin === 'imported') for (const lease of one.node.leases.here.all()) Object.assign(lease, { grantedAt: 0 });
     }
-  }
-  // All end with one look at the time, at one of these milliseconds.
-  await cluster.pass(4980);
-  const anew: Promise<unknown>[] = [];
-  for (const id of ids) {
-    const revoked = leader.node.leases.revoke(id, NOBODY);
-    anew.push(Promise.allSettled([revoked, leader.node.leases.grant(id, 60, NOBODY)]));
-    await cluster.pass(1);
-  }
-  await cluster.settled(Promise.all(anew));
-  expect(await list(leader)).toHaveLength(ids.length);
-  await cluster.pass(10_000);
-  expect(await list(leader)).toHaveLength(ids.length);
-});
+    for (const one of cluster.members) {
+      for (const other of cluster.members) {
+        cluster.network.setLink(raftId(one.id), raftId(other.id), { delayMsMin: 5, delayMsMax: 5 });
+      }
+    }
+    // All end with one look at the time, at one of these milliseconds.
+    await cluster.pass(4980);
+    const anew: Promise<unknown>[] = [];
+    for (const id of ids) {
+      const revoked = leader.node.leases.revoke(id, NOBODY);
+      anew.push(Promise.allSettled([revoked, leader.node.leases.grant(id, 60, NOBODY)]));
+      await cluster.pass(1);
+    }
+    await cluster.settled(Promise.all(anew));
+    expect(await list(leader)).toHaveLength(ids.length);
+    await cluster.pass(10_000);
+    expect(await list(leader)).toHaveLength(ids.length);
+  },
+);
