@@ -106,6 +106,7 @@ export type ErrorCode =
   | 'unknownService'
   | 'logFailed'
   | 'tooManyAlarms'
+  | 'nameTooLongToSave'
   | 'badDowngradeVersion'
   | 'invalidDowngradeTarget'
   | 'noDowngrade';
@@ -190,6 +191,11 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
   logFailed: definite(Status.unavailable, 'the log cannot be written'),
   /** etcd has no such limit. */
   tooManyAlarms: definite(Status.resourceExhausted, 'too many alarms'),
+  /** Ours: etcd cannot store such a name. */
+  nameTooLongToSave: definite(
+    Status.failedPrecondition,
+    'a user or role has a name of more than 32768 bytes: delete it to save a snapshot',
+  ),
   badDowngradeVersion: definite(Status.invalidArgument, 'wrong downgrade target version format'),
   invalidDowngradeTarget: definite(Status.invalidArgument, 'invalid downgrade target version'),
   /** Ours: an etcd of this version would agree. */

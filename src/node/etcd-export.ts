@@ -13,8 +13,9 @@
 
 import { createHash } from 'node:crypto';
 import { type AuthBackend, AuthRecords, type Role, readMark, type User } from '../auth/index.ts';
-import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
+import { type Bytes, EMPTY_BYTES, RequestError } from '../base/index.ts';
 import {
+  BOLT_KEY_BYTES_MAX,
   type BoltRow,
   BoltWriter,
   ETCD_BUCKETS,
@@ -51,7 +52,7 @@ export type StateForEtcd = Pick<
 
 /**
  * Owns `snapshot` from here on: closes it with the file, or when this fails. The memory of chunks that are not needed
- * any more may be put into `spare`.
+ * any more may be put into `spare`. Rejects with RequestError nameTooLongToSave.
  */
 export async function saveForEtcd(snapshot: StateForEtcd, spare: Bytes[] = []): Promise<SavedSnapshot> {
   try {
@@ -129,9 +130,9 @@ function smallBucket(snapshot: StateForEtcd, bucket: Exclude<EtcdBucket, 'key' |
     case 'auth':
       return authRows(snapshot);
     case 'authUsers':
-      return Array.from(new AuthRecords<User>(readOnly(snapshot), 'users').values(), encodeUserRow);
+      return Array.from(new AuthRecords<User>(readOnly(snapshot), 'users').values(), encodeUserRow).map(checkName);
     case 'authRoles':
-      return Array.from(new AuthRecords<Role>(readOnly(snapshot), 'roles').values(), encodeRoleRow);
+      return Array.from(new AuthRecords<Role>(readOnly(snapshot), 'roles').values(), encodeRoleRow).map(checkName);
     case 'meta':
       return compactionRows(snapshot);
     case 'cluster':
@@ -141,6 +142,12 @@ function smallBucket(snapshot: StateForEtcd, bucket: Exclude<EtcdBucket, 'key' |
     default:
       return bucket satisfies never;
   }
+}
+
+/** Longer names are refused when they are added, but a store of an earlier version may have one. */
+function checkName(row: BoltRow): BoltRow {
+  if (row[0].length > BOLT_KEY_BYTES_MAX) throw new RequestError('nameTooLongToSave');
+  return row;
 }
 
 function readOnly(snapshot: StateForEtcd): AuthBackend {
