@@ -32,6 +32,7 @@ import { Defragmentation } from './defragmentation.ts';
 import { DiskSpace, type StoredPart } from './disk-space.ts';
 import type { SavedSnapshot } from './etcd-export.ts';
 import { DataLostError, MemberRemovedError } from './exclusion.ts';
+import { FullLeader } from './full-leader.ts';
 import { Identification } from './identification.ts';
 import { introduce } from './introduction.ts';
 import { LeaseCalls } from './lease-calls.ts';
@@ -85,6 +86,7 @@ export class Node implements Member, LogOwner {
   readonly #slowApplies: RateLimitedLog;
   readonly identification: Identification;
   readonly #space: DiskSpace;
+  readonly #fullLeader: FullLeader;
   readonly #news: ClusterNews;
   #leader: string | undefined;
   #leaderChanges = 0;
@@ -142,6 +144,12 @@ export class Node implements Member, LogOwner {
       observe: (seconds, ok) => observer.ranged(seconds, ok),
     });
     this.changes = this.#newChanges();
+    this.#fullLeader = new FullLeader({
+      clock,
+      electionMs: parts.electionTicks * parts.tickMs,
+      leadsFull: () => this.isLeader && this.#space.isAnyFull,
+      handOver: () => this.changes.handOver(),
+    });
     this.leaseKeeper = this.#newLeaseKeeper();
     this.leases = this.#newLeaseCalls();
     this.#autoCompaction = this.#newAutoCompaction();
@@ -159,6 +167,7 @@ export class Node implements Member, LogOwner {
   async stop({ handsOver = true }: StopOptions = {}): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
+    this.#fullLeader.stop();
     if (handsOver) await this.changes.handOver();
     this.#autoCompaction?.stop();
     this.leases.stop();
@@ -208,6 +217,7 @@ export class Node implements Member, LogOwner {
   leadershipChanged({ role, term, leader }: SoftState): void {
     if (leader !== undefined && leader !== this.#leader) this.#leaderChanges++;
     this.#leader = leader;
+    this.#fullLeader.leadershipChanged();
     this.#parts.logger.info('leadership changed', { role, 'raft-term': term, leader: leader ?? 'none' });
   }
 
@@ -228,7 +238,7 @@ export class Node implements Member, LogOwner {
     this.#proposer.canCompact = !this.#space.isFull('store');
     if (!isShort) return;
     if (of === 'write-ahead log') this.#checkpointer.begin();
-    void this.changes.handOver();
+    this.#fullLeader.handOver();
   }
 
   /**
