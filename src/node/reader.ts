@@ -36,7 +36,7 @@ export class Reader {
   #round: Promise<void> | undefined;
   readonly #stopping = new AbortController();
   readonly #hash: StoreHash;
-  /** Ranges and transactions that are being read, in several turns. */
+  /** Ranges, transactions and hashes that are being read, in several turns. */
   readonly #open = new Set<object>();
 
   constructor(options: ReaderOptions) {
@@ -48,7 +48,7 @@ export class Reader {
     this.#hash = new StoreHash(options.clock, options.state, this.#stopping.signal);
   }
 
-  /** How many ranges and transactions are being read. */
+  /** How many ranges, transactions and hashes are being read. */
   get open(): number {
     return this.#open.size;
   }
@@ -111,7 +111,9 @@ export class Reader {
 
   /** The hash of the store at a revision, 0 for the newest one. Rejects with RequestError futureRevision, compacted. */
   hashKv(revision: number): Promise<HashAt> {
-    return this.#hash.at(revision);
+    const hash = this.#hash.at(revision);
+    this.#open.add(hash);
+    return hash.finally(() => this.#open.delete(hash));
   }
 
   async #inSlices(read: RangeReading, started: number): Promise<RangeResult> {

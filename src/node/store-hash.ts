@@ -2,7 +2,7 @@
 
 import type { Clock } from '../base/index.ts';
 import type { HashedRecords, HashReading } from '../mvcc/index.ts';
-import { FILES_RECORDS_MIN } from '../storage/index.ts';
+import { type DurableBackend, FILES_RECORDS_MIN } from '../storage/index.ts';
 import type { AppliedState } from './applied-state.ts';
 import { hashFiles } from './hash-files.ts';
 import type { HashAt } from './member.ts';
@@ -34,13 +34,15 @@ export class StoreHash {
 
   /** The hash at a revision, 0 for the newest one. Rejects with RequestError futureRevision, compacted. */
   async at(revision: number): Promise<HashAt> {
-    const hash = this.#state.store.hashKv(revision);
+    // A snapshot may replace the state meanwhile, by one that is compacted further.
+    const { backend, store } = this.#state;
+    const hash = store.hashKv(revision);
     try {
       const slices = new Slices(this.#clock);
       while (hash.stage === 'collect' && !hash.step(STEP_RECORDS)) if (slices.isOver) await slices.next();
-      const found = await this.#inFiles(hash, slices);
+      const found = await this.#inFiles(backend, hash, slices);
       if (found !== undefined) return found;
-      await this.#offerRecords(hash, slices);
+      await this.#offerRecords(backend, hash, slices);
       // The other records are not on the disk yet, or could not be read there in one go.
       while (!hash.step(STEP_RECORDS)) if (slices.isOver) await slices.next();
       return hash.result();
@@ -50,14 +52,14 @@ export class StoreHash {
   }
 
   /** Undefined if that is impossible, or not worth it. */
-  async #inFiles(hash: HashReading, slices: Slices): Promise<HashAt | undefined> {
-    const { backend } = this.#state;
+  async #inFiles(backend: DurableBackend, hash: HashReading, slices: Slices): Promise<HashAt | undefined> {
     if (hash.stage === 'done' || backend.totals.count < FILES_RECORDS_MIN) return undefined;
     const { counted } = hash;
     const isLarge = backend.sizeBytes() >= THREAD_BYTES_MIN;
     try {
       const found =
-        (isLarge ? await this.#inThread(counted, slices) : undefined) ?? (await this.#here(counted, slices));
+        (isLarge ? await this.#inThread(backend, counted, slices) : undefined) ??
+        (await this.#here(backend, counted, slices));
       if (found === undefined) return undefined;
       return { hash: found, compactRevision: counted.compactRevision, hashRevision: counted.revision };
     } catch {
@@ -66,18 +68,18 @@ export class StoreHash {
     }
   }
 
-  async #inThread(counted: HashedRecords, slices: Slices): Promise<number | undefined> {
+  async #inThread(backend: DurableBackend, counted: HashedRecords, slices: Slices): Promise<number | undefined> {
     if (this.#isThreadAtWork) return undefined;
     this.#isThreadAtWork = true;
     try {
-      return await hashInThread(this.#state.backend, counted, slices, this.#stopped);
+      return await hashInThread(backend, counted, slices, this.#stopped);
     } finally {
       this.#isThreadAtWork = false;
     }
   }
 
-  async #here(counted: HashedRecords, slices: Slices): Promise<number | undefined> {
-    const files = await this.#state.backend.files(true);
+  async #here(backend: DurableBackend, counted: HashedRecords, slices: Slices): Promise<number | undefined> {
+    const files = await backend.files(true);
     if (files === undefined) return undefined;
     try {
       return await hashFiles({ ...counted, place: files.place }, counted.kept, () => slices.next());
@@ -87,9 +89,9 @@ export class StoreHash {
   }
 
   /** Reads the store from its beginning. Looking up ten million records one by one would take a minute. */
-  async #offerRecords(hash: HashReading, slices: Slices): Promise<void> {
+  async #offerRecords(backend: DurableBackend, hash: HashReading, slices: Slices): Promise<void> {
     try {
-      for await (const records of this.#state.backend.scan(FIRST_REVISION)) {
+      for await (const records of backend.scan(FIRST_REVISION)) {
         for (const record of records) hash.offer(record);
         if (hash.stage === 'done') return;
         await slices.next();

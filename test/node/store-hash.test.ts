@@ -1,0 +1,51 @@
+/** A hash that is under way when a snapshot replaces the store. */
+
+import { expect, test } from 'vitest';
+import { bytesOf } from '../../src/base/index.ts';
+import { Store } from '../../src/mvcc/index.ts';
+import { Reader } from '../../src/node/reader.ts';
+import type { StoreParts } from '../../src/node/replaceable-store.ts';
+import { FILES_RECORDS_MIN, LevelTable, RecordBackend } from '../../src/storage/index.ts';
+import { leasesOf } from '../support/lease-book.ts';
+import { SteppedClock } from '../support/stepped-clock.ts';
+import { withTemporaryDirectory } from '../support/temporary-directory.ts';
+import { UNGATHERED } from '../support/ungathered.ts';
+
+/** Always the same history, compacted at this revision. */
+async function compactedAt(path: string, revision: number): Promise<StoreParts> {
+  const backend = await RecordBackend.open(await LevelTable.open(path), { ...UNGATHERED, onFailure: () => undefined });
+  const store = new Store(backend, leasesOf());
+  const put = { value: bytesOf('v'), lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
+  for (let i = 0; i < FILES_RECORDS_MIN + 2000; i++) store.apply({ kind: 'put', key: `key-${i % 1000}`, ...put });
+  const job = store.compact(revision);
+  while (!job.step(1000));
+  backend.commit({ index: 1, term: 1 });
+  return { store, backend };
+}
+
+/** Every slice is over at once. */
+class BusyClock extends SteppedClock {
+  #looks = 0;
+
+  override now(): number {
+    return super.now() + this.#looks++;
+  }
+}
+
+test('it is of the store that it began with, which stays open for it', async () => {
+  await withTemporaryDirectory(async (directory) => {
+    const old = await compactedAt(`${directory}/old`, 2);
+    const next = await compactedAt(`${directory}/next`, 2000);
+    const state = { ...old };
+    const never = (): Promise<never> => Promise.reject(new Error('a hash needs no other member'));
+    const others = { log: { readIndex: never }, applier: { reached: never }, observe: () => undefined };
+    const reader = new Reader({ ...others, clock: new BusyClock(), state });
+    const expected = await reader.hashKv(0);
+    const hash = reader.hashKv(0);
+    const { open } = reader;
+    Object.assign(state, next);
+    expect(await hash).toEqual(expected);
+    expect([open, reader.open]).toEqual([1, 0]);
+    await Promise.all([old.backend.close(), next.backend.close()]);
+  });
+});
