@@ -68,6 +68,8 @@ export class RaftLog implements ReplicatedLog {
   #leaderName: string | undefined;
   #leader = 0n;
   #turnEndAsked = false;
+  /** A read was refused. None is asked for until the next tick, or until leadership changes. */
+  #isReadRefused = false;
   #isPumping = false;
   #closed = false;
   /** The last entries of the snapshots that are being sent. */
@@ -289,6 +291,7 @@ export class RaftLog implements ReplicatedLog {
         this.#tickLater();
         this.#proposals.handOver();
         this.#pump();
+        this.#resumeReads();
       });
     });
   }
@@ -324,7 +327,7 @@ export class RaftLog implements ReplicatedLog {
       this.#guarded(() => {
         this.#countTicks();
         this.#proposals.handOver();
-        this.#reads.putQuestion();
+        if (!this.#isReadRefused) this.#reads.putQuestion();
         this.#pump();
       });
     });
@@ -381,11 +384,18 @@ export class RaftLog implements ReplicatedLog {
     if (ready.softState !== undefined) this.#proposals.leaderChanged();
     if (ready.committed.length > 0) owner.committed(ready.committed);
     if (ready.reads.length > 0) this.#answerReads(ready.reads);
+    if (ready.softState !== undefined) this.#resumeReads();
   }
 
   #answerReads(reads: Ready['reads']): void {
     for (const read of reads) this.#reads.answered(read);
-    if (reads.some(({ index }) => index === undefined)) this.#askForTurnEnd();
+    if (reads.some(({ index }) => index === undefined)) this.#isReadRefused = true;
+  }
+
+  #resumeReads(): void {
+    if (!this.#isReadRefused) return;
+    this.#isReadRefused = false;
+    this.#askForTurnEnd();
   }
 
   #send(messages: readonly Message[]): void {

@@ -1,11 +1,11 @@
-/** Proposals to a leader that cannot be reached, before there is another one. */
+/** Proposals and reads for a leader that cannot be reached, before there is another one. */
 
 import { afterEach, expect, test, vi } from 'vitest';
 import { RequestError } from '../../src/base/index.ts';
 import { raftId } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Outcome } from '../../src/node/index.ts';
-import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
+import { MemoryCluster, type MemoryMember, TICK_MS } from '../support/memory-cluster.ts';
 
 let cluster: MemoryCluster;
 afterEach(async () => {
@@ -97,4 +97,20 @@ test('writes that a leader refuses during a transfer are not sent to it all the 
   await cluster.until(() => ended.length === 50);
   expect(ended).toEqual(ended.toSorted((a, b) => a - b));
   await cluster.settled(moved);
+});
+
+test('a read that a former leader refuses is asked again once a tick, until the next leader answers', async () => {
+  const { leader, follower, other } = await started();
+  await other.kill();
+  const ids = [raftId(follower.id), raftId(leader.id)] as const;
+  cluster.network.setLink(...ids, { isCut: true });
+  await cluster.until(() => !leader.node.isLeader);
+  cluster.network.setLink(...ids, { isCut: false, delayMsMin: 1, delayMsMax: 1 });
+  const carry = vi.spyOn(cluster.network, 'carry');
+  const read = follower.node.readIndex();
+  await cluster.pass(3 * TICK_MS);
+  const questions = carry.mock.calls.filter(([{ kind }]) => kind === 'readIndex').length;
+  await cluster.settled(read);
+  expect(questions).toBeGreaterThan(1);
+  expect(questions).toBeLessThanOrEqual(4);
 });
