@@ -422,6 +422,10 @@ export class RaftLog implements ReplicatedLog {
     let taken: number | undefined;
     try {
       const { position, snapshot } = await owner.takeSnapshot(transport.takesFiles(message.to));
+      if (this.#raft.termAt(position.index) === undefined) {
+        snapshot.close();
+        throw new Error(`the log has dropped entry ${position.index} while its snapshot was taken`);
+      }
       this.#sending.push(position.index);
       taken = position.index;
       const configuration = this.#raft.configurationAt(position.index);

@@ -1,6 +1,6 @@
 /** A member that lacks entries which the others have dropped, and has no room for a snapshot of their state. */
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { bytesOf } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Node } from '../../src/node/index.ts';
@@ -65,4 +65,17 @@ test('it is sent at once to a member that was started again', async () => {
   expect(member.node.revision).toBe(node.revision);
   await cluster.end();
   expect(cluster.errors).toEqual([]);
+});
+
+test('a snapshot is closed if the log has dropped its entry while it was taken', async () => {
+  const { cluster, member, tables, node } = await setUp();
+  const taken = await cluster.settled(node.takeSnapshot(false));
+  const close = vi.spyOn(taken.snapshot, 'close');
+  const request = encodeMessage(pb.PutRequest, { key: bytesOf('a') });
+  for (let i = 0; i < 50; i++) await cluster.settled(node.propose({ kind: 'put', request }));
+  vi.spyOn(node, 'takeSnapshot').mockResolvedValueOnce(taken);
+  tables.isFull = false;
+  await cluster.until(() => member.node.revision === node.revision);
+  expect(close).toHaveBeenCalled();
+  await cluster.end();
 });
