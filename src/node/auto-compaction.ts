@@ -23,6 +23,7 @@ export interface AutoCompactionOptions {
   readonly clock: Clock;
   readonly mode: AutoCompactionMode;
   readonly currentRevision: () => number;
+  readonly compactRevision: () => number;
   /** Only the leader compacts. */
   readonly isLeader: () => boolean;
   /** Asks for a compaction through the log. Errors are ignored: the next interval tries again. */
@@ -34,7 +35,6 @@ export class AutoCompaction {
   /** Revisions noted, oldest first; at most those of one retention. */
   #notes: number[] = [];
   #sinceCompaction = 0;
-  #last = 0;
   #timer: Timer | undefined;
 
   constructor(options: AutoCompactionOptions) {
@@ -77,8 +77,7 @@ export class AutoCompaction {
   }
 
   #compact(revision: number): void {
-    if (revision <= this.#last || revision <= 0 || !this.#options.isLeader()) return;
-    this.#last = revision;
+    if (revision <= this.#options.compactRevision() || revision <= 0 || !this.#options.isLeader()) return;
     this.#options.compact(revision);
   }
 }

@@ -542,6 +542,7 @@ export class Node implements Member, LogOwner {
       clock,
       mode: settings.autoCompaction,
       currentRevision: () => this.revision,
+      compactRevision: () => this.store.compactRevision,
       isLeader: () => this.isLeader,
       compact: (revision) => void proposeCompaction(this.#proposer, logger, revision),
     });

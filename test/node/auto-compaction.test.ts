@@ -17,6 +17,7 @@ function compactions(
     clock,
     mode,
     currentRevision: () => 1 + Math.floor(clock.now() / MINUTE) * 10,
+    compactRevision: () => seen.at(-1)?.[1] ?? -1,
     isLeader: () => isLeader,
     compact: (revision) => seen.push([clock.now() / MINUTE, revision]),
   });
@@ -55,4 +56,19 @@ test('periodic, ten minutes: the first after ten minutes, then every ten', () =>
 
 test('only the leader compacts', () => {
   expect(compactions({ mode: 'revision', keepRevisions: 1 }, 60, false)).toEqual([]);
+});
+
+test('a compaction that has failed is tried again, even if nothing was written since', () => {
+  const clock = new SimulatedClock();
+  const asked: number[] = [];
+  new AutoCompaction({
+    clock,
+    mode: { mode: 'revision', keepRevisions: 10 },
+    currentRevision: () => 100,
+    compactRevision: () => asked[1] ?? -1,
+    isLeader: () => true,
+    compact: (revision) => asked.push(revision),
+  }).start();
+  clock.advance(HOUR);
+  expect(asked).toEqual([90, 90]);
 });
