@@ -45,9 +45,13 @@ export class Defragmentation {
     const begun = clock.now();
     const before = store.sizeBytes();
     logger.info('defragmenting the store', { 'size-bytes': before });
-    await store.defragment().catch((error: unknown) => {
+    try {
+      await store.defragment();
+    } catch (error) {
+      // A snapshot has replaced the store, and closed it.
+      if (backend() !== store) return await this.#run();
       throw error instanceof BackendFailedError && error.isOutOfSpace ? new RequestError('noSpace') : error;
-    });
+    }
     const milliseconds = clock.now() - begun;
     observer.defragmented(milliseconds / 1000);
     logger.info('defragmented the store', {
