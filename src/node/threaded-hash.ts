@@ -42,6 +42,7 @@ export async function hashInThread(
     const abort = (): void => reject(signal.reason as Error);
     if (signal.aborted) abort();
     else signal.addEventListener('abort', abort, { once: true });
+    worker.once('exit', () => signal.removeEventListener('abort', abort));
   });
   try {
     const [hash] = await Promise.all([answer, sendPlaces(worker, kept, slices)]);

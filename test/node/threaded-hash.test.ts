@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { readdir } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { bytesOf, type Key } from '../../src/base/index.ts';
@@ -54,7 +55,9 @@ test('the files give the same hash, to another thread and to this one', async ()
     for (const revision of [0, store.currentRevision - 2000]) {
       const reading = collected(store, revision);
       while (!reading.step(1000));
-      expect(await hashAt(revision, new AbortController().signal)).toBe(reading.result().hash);
+      const { signal } = new AbortController();
+      expect(await hashAt(revision, signal)).toBe(reading.result().hash);
+      expect(getEventListeners(signal, 'abort')).toEqual([]);
       expect(await reader.hashKv(revision)).toEqual(reading.result());
     }
     await expect(hashAt(0, AbortSignal.timeout(1))).rejects.toThrow('timeout');
