@@ -25,7 +25,10 @@ const THREAD_BYTES_MIN = 1024 * 1024;
 /** V8's young generation in the thread. Its other memory is the chunks that wait. */
 const YOUNG_GENERATION_MB = 24;
 
-/** Rejects with RequestError noSpace while the disk is so full that changes are missing in the store. */
+/**
+ * Rejects with RequestError noSpace while the disk is so full that changes are missing in the store, tooManyRequests if
+ * too many snapshots are open, nameTooLongToSave.
+ */
 export async function saveFromBackend(backend: DurableBackend, logger: Logger): Promise<SavedSnapshot> {
   const isSmall = backend.totals.count < FILES_RECORDS_MIN && backend.sizeBytes() < THREAD_BYTES_MIN;
   if (!isSmall && PROGRAM.protocol === 'file:' && existsSync(fileURLToPath(PROGRAM))) {
@@ -33,13 +36,14 @@ export async function saveFromBackend(backend: DurableBackend, logger: Logger): 
       const files = await backend.files();
       if (files !== undefined) return await saveInThread(files);
     } catch (error) {
-      if (error instanceof SnapshotRefusedError) throw error;
+      if (error instanceof SnapshotRefusedError) throw new RequestError('tooManyRequests');
       logger.warn('the snapshot is read through LevelDB, which takes longer', { error });
     }
   }
   try {
     return await saveForEtcd(await backend.snapshot());
   } catch (error) {
+    if (error instanceof SnapshotRefusedError) throw new RequestError('tooManyRequests');
     throw error instanceof BackendFailedError && error.isOutOfSpace ? new RequestError('noSpace') : error;
   }
 }

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Node } from '../../src/node/index.ts';
 import { encodeMessage } from '../../src/rpc/message.ts';
+import { SNAPSHOTS_OPEN_MAX } from '../../src/storage/table-snapshot.ts';
 import { MemoryCluster } from '../support/memory-cluster.ts';
 
 let cluster: MemoryCluster;
@@ -31,3 +32,8 @@ test.each(['User', 'Role'] as const)(
     (await cluster.settled(node.snapshot())).close();
   },
 );
+
+test('one snapshot too many is refused as too many requests', async () => {
+  for (let i = 0; i < SNAPSHOTS_OPEN_MAX; i++) await cluster.settled(node.snapshot());
+  await expect(cluster.settled(node.snapshot())).rejects.toMatchObject({ code: 'tooManyRequests' });
+});
