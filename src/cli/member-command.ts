@@ -1,4 +1,4 @@
-/** `watchraft` without a command: reads the configuration, opens the log, and runs a member until it is told to stop. */
+/** `watchraft` without a command: reads the configuration, opens the log, and runs a member until it stops. */
 
 import type { Logger } from '../base/index.ts';
 import { createLogger } from '../ops/index.ts';

@@ -164,7 +164,7 @@ export class MembershipChanges {
     }
   }
 
-  /** The connected voter whose log is longest; those heard lately come first. Undefined if this member does not lead. */
+  /** The connected voter whose log is longest; those heard lately come first. Undefined unless this member leads. */
   #successor(): MemberId | undefined {
     const { isConnected, log, memberId } = this.#options;
     const self = raftId(memberId);
