@@ -13,12 +13,12 @@
 const { createHash } = process.getBuiltinModule('node:crypto');
 const { existsSync, readFileSync, writeFileSync } = process.getBuiltinModule('node:fs');
 const { createRequire, Module } = process.getBuiltinModule('node:module');
-const { dirname, join } = process.getBuiltinModule('node:path');
+const paths = process.getBuiltinModule('node:path');
 const { setFlagsFromString } = process.getBuiltinModule('node:v8');
 const { Script } = process.getBuiltinModule('node:vm');
 
 /** member-command.ts with all that it imports (vite.config.ts). */
-export const MEMBER_SCRIPT: string = join(import.meta.dirname, '../bundle/member.cjs');
+export const MEMBER_SCRIPT: string = paths.join(import.meta.dirname, '../bundle/member.cjs');
 
 const HASH_BYTES = 32;
 
@@ -37,7 +37,7 @@ export function loadScript(path: string): LoadedScript | undefined {
   // The files that it loads on demand require it in turn.
   require.cache[path] = module;
   const run = script.runInThisContext() as (...surroundings: unknown[]) => void;
-  run(module.exports, require, path, dirname(path), (name: string) => import(name));
+  run(module.exports, require, path, paths.dirname(path), (name: string) => import(name));
   module.loaded = true;
   return { exports: module.exports, hadBytecode: script.cachedDataRejected === false };
 }
