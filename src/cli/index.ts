@@ -3,7 +3,7 @@
  * member together. `replica-*` and `snapshot-*` are the other commands.
  */
 
-// For deploy/health.mjs.
+/** @public For deploy/health.mjs. */
 export { readCredential } from '../tls/index.ts';
 export { Ending } from './ending.ts';
 export type { Flag } from './flag.ts';
