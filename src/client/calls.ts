@@ -281,8 +281,8 @@ export class ClientCalls {
   }
 
   /**
-   * Ends all watches, keepalives and connections. Locks and sessions that are still held have their signals aborted,
-   * and end with their TTL. May be called again.
+   * Ends all watches, keepalives and connections. Locks and sessions that are still held end with their TTL;
+   * their signals are aborted then. May be called again.
    */
   close(): void {
     this.#core.close();

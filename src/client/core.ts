@@ -43,8 +43,7 @@ export class Core {
 
   close(): void {
     for (const stream of this.#streams) stream.close();
-    this.transport.close();
-    // Last, because it calls the listeners of signals. They must find the client closed.
     this.keepAlives.close();
+    this.transport.close();
   }
 }

@@ -22,6 +22,7 @@ import type { RawStream, StreamStatus } from './connection.ts';
 import { ClientError, closedError } from './error.ts';
 import { bigintOf, numberOf } from './integer.ts';
 import { LeaseLostError, leaseField } from './lease.ts';
+import { inBackground } from './real-clock.ts';
 import { retryWaitMs } from './retry.ts';
 import { isStaleToken } from './sign-in.ts';
 import type { Transport } from './transport.ts';
@@ -82,6 +83,8 @@ class Kept implements KeepAlive {
   nextAt = 0;
   lostAt: number;
   aliveUntil = 0;
+  /** Runs from the close of the client to the loss. */
+  lapse: Timer | undefined;
 
   constructor(id: bigint, now: number, stop: (kept: Kept) => void) {
     this.id = id;
@@ -117,6 +120,7 @@ class Kept implements KeepAlive {
   }
 
   stop(): void {
+    this.lapse?.cancel();
     this.#stop(this);
     this.#giveUp(new ClientError(Status.canceled, 'the lease is kept alive no more'));
   }
@@ -170,9 +174,12 @@ export class KeepAliveStream {
     return kept;
   }
 
-  /** The leases are lost: nobody renews them any more. */
+  /** Nobody renews the leases any more, so each is lost when its TTL has passed. */
   close(): void {
-    for (const kept of this.#all()) this.#lose(kept, closedError());
+    for (const kept of this.#all()) {
+      kept.stop();
+      kept.lapse = inBackground(Math.max(1, kept.lostAt - this.#clock.now()), () => kept.lose(closedError()));
+    }
   }
 
   #all(): Kept[] {

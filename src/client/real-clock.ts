@@ -19,3 +19,11 @@ function setTimer(delayMs: number, fire: () => void): Timer {
   const timer = setTimeout(fire, delayMs);
   return { cancel: () => clearTimeout(timer) };
 }
+
+/** A timer that does not keep the process running. */
+export function inBackground(delayMs: number, fire: () => void): Timer {
+  return longTimer(delayMs, fire, (partMs, next) => {
+    const timer = setTimeout(next, partMs).unref();
+    return { cancel: () => clearTimeout(timer) };
+  });
+}

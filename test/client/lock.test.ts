@@ -99,13 +99,18 @@ describe.each(installed())('locks against $name', (target) => {
     await lock.release();
   });
 
-  test('are lost when their client is closed, unless they were released', async () => {
+  test('of a closed client are lost when their TTL has passed, unless they were released', async () => {
     const other = connect({ endpoints: [server.server.endpoint] });
-    const [held, released] = await Promise.all([other.lock('closed'), other.lock('released')]);
-    await released.release();
+    await other.lock('closed');
     const waiting = failureOf(other.lock('closed'));
     await inLine('closed', 2);
+    const released = await other.lock('released', { ttl: 4 });
+    await released.release();
+    const held = await other.lock('left', { ttl: 4 });
     other.close();
+    // A listener may end the process with an error, which an orderly end must not cause.
+    expect(held.signal.aborted).toBe(false);
+    await expect.poll(() => held.signal.aborted).toBe(true);
     expect([held.isHeld, released.signal.aborted]).toEqual([false, false]);
     expect(held.signal.reason).toMatchObject({ code: 'canceled', message: 'the client is closed' });
     expect(await waiting).toMatchObject({ code: 'canceled' });
