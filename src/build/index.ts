@@ -1,4 +1,4 @@
-/** Changes that vite.config.ts makes to the server's code, so that it is fast before V8 has optimized it. */
+/** Changes that vite.config.ts makes to the server's code, so that it starts soon and is fast from the first call. */
 
 export { withLazyAssertions } from './lazy-assertions.ts';
 export { withPlainMembers } from './plain-members.ts';

@@ -1,6 +1,6 @@
 /**
- * The programs. Start at main.ts, which reads the flags (flag-table.ts, parse.ts), then at server.ts, which puts a
- * member together. `replica-*` and `snapshot-*` are the other commands.
+ * The programs. main.ts chooses one. Start at member-command.ts, which reads the flags (flag-table.ts, parse.ts), then
+ * at server.ts, which puts a member together. `replica-*` and `snapshot-*` are the other commands.
  */
 
 /** @public For deploy/health.mjs. */

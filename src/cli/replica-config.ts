@@ -1,9 +1,9 @@
 /** Reads the configuration of a replica from its flags, its variables and a file. */
 
 import type { Introduction } from '../replica/index.ts';
-import type { Environment } from './environment.ts';
 import { ConfigError, type Note } from './note.ts';
 import { parse } from './parse.ts';
+import type { ProgramIo } from './program-io.ts';
 import { NOT_ADVERTISED, type ReplicaFlags, readReplicaFlags } from './replica-flags.ts';
 import type { ServerConfig } from './server-config.ts';
 import type { Runtime } from './usage.ts';
@@ -14,10 +14,7 @@ export interface ReplicaConfig extends Omit<ReplicaFlags, 'rest'> {
   readonly notes: readonly Note[];
 }
 
-export interface ReplicaSources {
-  readonly environment: Environment;
-  readonly readFile: (path: string) => string;
-}
+export type ReplicaSources = Pick<ProgramIo, 'environment' | 'readFile'>;
 
 /** Throws ConfigError. */
 export function replicaConfig(

@@ -12,6 +12,7 @@
 import { randomInt } from 'node:crypto';
 import { type Bytes, type Clock, RequestError, Status } from '../base/index.ts';
 import {
+  BOLT_KEY_BYTES_MAX,
   encodeAuthenticate,
   encodeUserAdd,
   encodeUserChangePassword,
@@ -229,12 +230,10 @@ class AuthService {
   }
 }
 
-/** In a snapshot the name of a user or role is a key of bbolt, which has this limit. */
-const NAME_BYTES_MAX = 32_768;
-
+/** In a snapshot the name of a user or role is a key of bbolt. */
 function checkLength(name: string): void {
-  if (Buffer.byteLength(name) <= NAME_BYTES_MAX) return;
-  throw new CallError({ code: Status.invalidArgument, message: `a name may have at most ${NAME_BYTES_MAX} bytes` });
+  if (Buffer.byteLength(name) <= BOLT_KEY_BYTES_MAX) return;
+  throw new CallError({ code: Status.invalidArgument, message: `a name may have at most ${BOLT_KEY_BYTES_MAX} bytes` });
 }
 
 const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z0-9]{53}$/;

@@ -141,7 +141,9 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     // Process 1 is the member itself: nothing stands between it and a signal.
     const first =
       "console.log(require('node:fs').readFileSync('/proc/1/cmdline', 'latin1').split('\\0').slice(0, 3).join(' '))";
-    expect(await compose('exec', '-T', 'n1', 'node', '-e', first)).toBe('node --v8-pool-size=0 /opt/watchraft/dist/cli/main.js');
+    expect(await compose('exec', '-T', 'n1', 'node', '-e', first)).toBe(
+      'node --v8-pool-size=0 /opt/watchraft/dist/cli/main.js',
+    );
   });
 
   test('a write through one member reaches a watch on another, and Prometheus', async () => {
