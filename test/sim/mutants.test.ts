@@ -6,6 +6,7 @@
 import { expect, test } from 'vitest';
 import { firstFinding } from './campaign.ts';
 import { mutantOf } from './mutants.ts';
+import { seedsLike } from './settings.ts';
 
 /** One mutant of each kind: a disk, a promise, a read, a snapshot, a watch, a replica. */
 const REPEATED = [
@@ -17,16 +18,11 @@ const REPEATED = [
   'batch-ends-one-late',
   'replica-reads-early',
 ];
-/**
- * A change of src may make a seed another one: then one of these will do. Behind the first twenty come those that empty
- * a disk (settings.ts).
- */
-const MORE_SEEDS = [
-  ...Array.from({ length: 20 }, (_, i) => i + 1),
-  ...Array.from({ length: 20 }, (_, i) => 22 + 8 * i),
-];
+const MORE_SEEDS = 40;
 
 test.each(REPEATED)('%s is found', async (name) => {
-  const { first } = await firstFinding(name, [mutantOf(name).foundBy, ...MORE_SEEDS]);
+  // A change of src may make the seed stand for another run. Then one with the same equipment will do.
+  const { foundBy } = mutantOf(name);
+  const { first } = await firstFinding(name, [foundBy, ...seedsLike(foundBy, MORE_SEEDS)]);
   expect(first?.violation).toBeDefined();
 });

@@ -447,7 +447,7 @@ export const MUTANTS: readonly Mutant[] = [
 
   // ---- Replicas ----
   mutant(
-    51,
+    35,
     'replica-reads-early',
     'a replica answers a linearizable read before it has what the cluster had',
     'replica/replica-member.ts',

@@ -73,6 +73,12 @@ const EMPTIES_DISK = { of: 8, at: 6 } as const;
 /** One in four, not drawn either. */
 const HAS_REPLICA = { of: 4, at: 3 } as const;
 
+/** The first seeds that have a replica, or an emptied disk, exactly if this one has. */
+export function seedsLike(seed: number, count: number): number[] {
+  const period = Math.max(EMPTIES_DISK.of, HAS_REPLICA.of);
+  return Array.from({ length: count }, (_, i) => (seed % period) + period * i);
+}
+
 export interface SettingsOptions {
   readonly seed: number;
   readonly faults: boolean;
