@@ -31,11 +31,6 @@ import { Slices } from './turn.ts';
 
 /** The name of the note in the store that has the last CRC of its saved index. */
 const NOTE = 'index';
-/**
- * Follows the CRC in the note. Builds that wrote none may have saved wrong keys, so their index is not used. They can
- * use ours, because they read the note up to the space.
- */
-const NOTE_VERSION = ' v2';
 /** For each millisecond of saving while the member serves, this many pass without. */
 const PAUSE_FACTOR = 9;
 /** Keys that are looked at between two looks at the clock, when compactions are repeated. */
@@ -280,10 +275,9 @@ export class SavedIndex {
 }
 
 function encodeCrc(crc: number | undefined): Bytes {
-  return crc === undefined ? EMPTY_BYTES : bytesOf(crc.toString(16) + NOTE_VERSION);
+  return crc === undefined ? EMPTY_BYTES : bytesOf(crc.toString(16));
 }
 
 function decodeCrc(note: Bytes | undefined): number | undefined {
-  const text = note === undefined ? '' : keyOf(note);
-  return text.endsWith(NOTE_VERSION) ? Number.parseInt(text, 16) : undefined;
+  return note === undefined || note.length === 0 ? undefined : Number.parseInt(keyOf(note), 16);
 }

@@ -5,7 +5,7 @@
  *     r 0000000000002a 00000000        flag, CRC, mvccpb.KeyValue      record (42, 0): main and sub in hexadecimal
  *     state/alarms                     CRC, bytes                      the value of putState
  *     state/lease/0000000000000007     CRC, bytes                      the value of putItem
- *     note/index                       CRC, bytes                      the value of putNote, in no snapshot
+ *     store-note/index                 CRC, bytes                      the value of putNote, in no snapshot
  *     summary                          CRC, format and numbers         after the last batch: see Summary
  *
  * LevelDB checks nothing that it returns, and may silently lose a part of a damaged file. So each value has a CRC-32C,
@@ -32,8 +32,12 @@ export function stateKey(name: string): string {
   return `${STATE_KEYS_FROM}${name}`;
 }
 
+/**
+ * Like every other key, it sorts behind the records. A file of LevelDB spans all keys between its first and its last.
+ * With a key before the records it would span them all, and LevelDB would rewrite the whole store to merge it.
+ */
 export function noteKey(name: string): string {
-  return `note/${name}`;
+  return `store-note/${name}`;
 }
 
 export function itemKey(kind: string, name: string): string {

@@ -1,7 +1,7 @@
 /** A snapshot that consists of the store's files brings the saved index with it, and the next start has both. */
 
 import { createHash } from 'node:crypto';
-import { readdir } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type Bytes, bytesOf, keyOf, type Logger, present, SILENT_LOGGER } from '../../src/base/index.ts';
 import type { AppliedState } from '../../src/node/applied-state.ts';
@@ -13,10 +13,14 @@ import { configurationOf } from '../../src/raft/index.ts';
 import {
   type DataDirectory,
   FILES_RECORDS_MIN,
+  LevelTable,
   LevelTables,
   NodeDisk,
   SnapshotDamagedError,
 } from '../../src/storage/index.ts';
+import { filesInManifest } from '../../src/storage/level-manifest.ts';
+import { decodeChecked, encodeChecked, noteKey } from '../../src/storage/record-encoding.ts';
+import { recordKey } from '../../src/storage/record-key.ts';
 import { chunksOf, given, openSmall } from '../suites/snapshot.suite.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { openFilesIn } from '../support/open-files.ts';
@@ -173,43 +177,55 @@ test('long keys are whole in an index that is built from the files', async () =>
   await next.end();
 });
 
-/** The CRC of the saved index, as earlier builds read it from the note. */
-const earlierCrc = ({ state }: Life): number =>
-  Number.parseInt(keyOf(present(state.backend.getNote('index'), 'the note')), 16);
+/** Moves the note of the saved index to where earlier builds have it. */
+async function noteAsEarlier(name: string): Promise<void> {
+  const table = await LevelTable.open(`${root}/${name}/member/db`);
+  const key = noteKey('index');
+  const crc = present(decodeChecked(key, present(table.get(key), 'the note')), 'its CRC');
+  const batch = table.batch();
+  batch.put('note/index', encodeChecked('note/index', crc));
+  batch.delete(key);
+  await batch.write();
+  await table.close();
+}
 
 test('the index of an earlier build is built anew, from a snapshot and at a start', async () => {
   const earlier = await Life.begin('earlier');
   await earlier.directory.wal.append(entries(1, 1), hardState(1, 1));
   earlier.put(1, ...many);
-  (await earlier.saved.pack(earlier.state))?.close();
-  earlier.state.backend.putNote('index', bytesOf(earlierCrc(earlier).toString(16)));
-  const packed = present(await earlier.saved.pack(earlier.state), 'files');
+  await earlier.end();
+  await noteAsEarlier('earlier');
+  const sender = await Life.begin('earlier');
+  // Not by SavedIndex.pack, which would save the index anew.
+  const packed = present(await sender.directory.pack(sender.state.backend, sender.directory.indexFile), 'files');
 
   const receiver = await Life.begin('receiver');
   const staged = await receiver.directory.stageSnapshot(packed.chunks);
   packed.close();
   const loaded = receiver.saved.beside(staged);
-  expect(keysAt((await loaded.load()).store)).toEqual(keysAt(earlier.state.store));
+  expect(keysAt((await loaded.load()).store)).toEqual(keysAt(sender.state.store));
   expect(loaded.isTaken).toBe(false);
   await staged.discard();
   await receiver.end();
-  await earlier.end();
+  expect([sender.saved.isTaken, sender.keys()]).toEqual([false, many]);
+  await sender.end();
 
-  for (const isTaken of [false, true]) {
-    const next = await Life.begin('earlier');
-    expect([next.saved.isTaken, next.keys()]).toEqual([isTaken, many]);
-    await next.end();
-  }
+  const next = await Life.begin('earlier');
+  expect([next.saved.isTaken, next.keys()]).toEqual([true, many]);
+  await next.end();
 });
 
-test('an earlier build can read the index of this one', async () => {
+test('saving the index makes no file of LevelDB that spans earlier records', async () => {
   const life = await Life.begin('member');
   life.put(1, ...many);
+  await life.state.backend.checkpoint();
   (await life.saved.pack(life.state))?.close();
-  let blocks = 0;
-  for await (const _ of life.directory.indexFile.read(earlierCrc(life))) blocks++;
-  expect(blocks).toBeGreaterThan(0);
+  expect(life.state.backend.getNote('index')).toBeDefined();
   await life.end();
+  const path = `${root}/member/member/db`;
+  const manifest = await readFile(`${path}/${(await readFile(`${path}/CURRENT`, 'latin1')).trim()}`);
+  const files = present(filesInManifest(manifest), 'the files');
+  expect(files.filter(({ first }) => first <= recordKey(MANY, 0))).toHaveLength(1);
 });
 
 /** Receives the chunks as the snapshot of entry `index`. Raft accepts it if `isNeeded`. */
