@@ -6,7 +6,12 @@ import { main } from 'assemblyscript/asc';
 
 const GEN = join(import.meta.dirname, '../src/gen');
 const SOURCES = ['blocks.ts', 'records.ts', 'table.ts', 'leaves.ts'];
-const OPTIONS = ['-O3', '--runtime', 'stub', '--noAssert', '--memoryBase', '65536', '--outFile', 'blocks.wasm'];
+/**
+ * 32 MiB in pages of 64 KiB, of which only those in use take memory. That is enough for a member's main thread. To grow
+ * would detach the old buffer, and V8 throws away all optimized code that reads typed arrays when that first happens.
+ */
+const MEMORY = ['--memoryBase', '65536', '--initialMemory', '512'];
+const OPTIONS = ['-O3', '--runtime', 'stub', '--noAssert', ...MEMORY, '--outFile', 'blocks.wasm'];
 
 let code = new Uint8Array(0);
 const { error } = await main([...SOURCES, '--baseDir', import.meta.dirname, ...OPTIONS], {
