@@ -9,7 +9,7 @@
  * the end of the connection.
  */
 
-import { writeSync } from 'node:fs';
+import { writeSync, writevSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Bytes } from '../../base/index.ts';
@@ -35,14 +35,28 @@ function handleOf(socket: Duplex): Handle | undefined {
  * rest to the stream.
  */
 export function writeDirectly(socket: Duplex, bytes: Bytes, length: number): number {
-  const fd = handleOf(socket)?.fd ?? -1;
-  if (fd < 0 || socket.writableLength > 0) return 0;
+  const fd = descriptorOf(socket);
   try {
-    return writeSync(fd, bytes, 0, length);
+    return fd < 0 ? 0 : writeSync(fd, bytes, 0, length);
   } catch {
     // The socket is full or broken. The stream waits for room, or reports the error.
     return 0;
   }
+}
+
+/** The same for several pieces in a row. */
+export function writePiecesDirectly(socket: Duplex, pieces: readonly Bytes[]): number {
+  const fd = descriptorOf(socket);
+  try {
+    return fd < 0 ? 0 : writevSync(fd, pieces);
+  } catch {
+    return 0;
+  }
+}
+
+/** Below 0 if the socket must be written through its stream. Nothing may overtake what waits there. */
+function descriptorOf(socket: Duplex): number {
+  return socket.writableLength > 0 ? -1 : (handleOf(socket)?.fd ?? -1);
 }
 
 /** Like socket.on('data', take) for a socket without other readers. pause() and resume() work as usual. */

@@ -6,7 +6,7 @@
  *     pieces ------------------------ 1 ------------------------------------ -- 2 ----- --- 3 ----
  *
  * Small parts are copied next to each other into slabs, because a piece of a writev costs more than copying a few
- * hundred bytes. Large parts are pieces of their own and are not copied, however many streams share them. Slabs begin
+ * kilobytes. Large parts are pieces of their own and are not copied, however many streams share them. Slabs begin
  * small, because most connections have little to say at a time, and grow. They are used again once the socket is done
  * with them.
  */
@@ -14,10 +14,10 @@
 import type { Duplex } from 'node:stream';
 import type { Bytes } from '../../base/index.ts';
 import { returnChunks } from '../../codec/index.ts';
-import { writeDirectly } from './direct-socket.ts';
+import { writeDirectly, writePiecesDirectly } from './direct-socket.ts';
 
 /** Parts of this size and larger are not copied. */
-export const PIECE_BYTES_MIN = 2048;
+export const PIECE_BYTES_MIN = 8192;
 
 /** A loop copies so few bytes, such as a watcher's id, faster than set(). */
 const LOOP_BYTES_MAX = 8;
@@ -33,9 +33,13 @@ function takeSlab(size: number): Buffer {
   return keptSlabs[size]?.pop() ?? Buffer.allocUnsafeSlow(SLAB_BYTES[size] ?? 0);
 }
 
-function keepSlab(slab: Buffer): void {
-  const kept = keptSlabs[SLAB_BYTES.indexOf(slab.length)];
-  if (kept !== undefined && kept.length < SLABS_KEPT_MAX) kept.push(slab);
+/** Takes back the memory of output that is written. */
+function reuse(slabs: readonly Buffer[], chunks: readonly Bytes[]): void {
+  for (const slab of slabs) {
+    const kept = keptSlabs[SLAB_BYTES.indexOf(slab.length)];
+    if (kept !== undefined && kept.length < SLABS_KEPT_MAX) kept.push(slab);
+  }
+  returnChunks(chunks);
 }
 
 const NO_SLAB: Buffer = Buffer.alloc(0);
@@ -55,9 +59,9 @@ export class Output {
     return this.#bytes;
   }
 
-  /** Makes room for `bytes` (2048 at most) in a row. The caller writes them to `slab`, from the returned place on. */
+  /** Makes room for up to PIECE_BYTES_MIN in a row. The caller writes them to `slab`, from the returned place on. */
   reserve(bytes: number): number {
-    if (this.#slab.length - this.#at < bytes) this.#nextSlab();
+    if (this.#slab.length - this.#at < bytes) this.#nextSlab(bytes);
     const at = this.#at;
     this.#at += bytes;
     this.#bytes += bytes;
@@ -88,17 +92,29 @@ export class Output {
     this.#chunks.push(...chunks);
   }
 
-  /** Writes output that is one piece of one slab, as far as the system takes it at once. writeTo() takes the rest. */
-  writeSmall(socket: Duplex): void {
-    if (this.#pieces.length > 0 || this.#chunks.length > 0 || this.#from > 0) return;
-    this.#from = writeDirectly(socket, this.#slab, this.#at);
-    this.#bytes -= this.#from;
+  /** Writes as much as the system takes at once, past the socket's stream. writeTo() takes the rest. */
+  writeAtOnce(socket: Duplex): void {
+    if (this.#pieces.length === 0 && this.#from === 0) {
+      this.#from = writeDirectly(socket, this.#slab, this.#at);
+      this.#bytes -= this.#from;
+    } else {
+      this.#closePiece();
+      this.#drop(writePiecesDirectly(socket, this.#pieces));
+    }
     if (this.#bytes > 0) return;
-    keepSlab(this.#slab);
-    this.#slabs.pop();
-    this.#slab = NO_SLAB;
-    this.#at = 0;
-    this.#from = 0;
+    reuse(this.#slabs, this.#chunks);
+    this.#clear();
+  }
+
+  /** Removes so many bytes from the beginning of the pieces. */
+  #drop(bytes: number): void {
+    this.#bytes -= bytes;
+    if (this.#bytes === 0) return;
+    const pieces = this.#pieces;
+    let count = 0;
+    let left = bytes;
+    while (left >= (pieces[count] as Bytes).length) left -= (pieces[count++] as Bytes).length;
+    pieces.splice(0, count + 1, (pieces[count] as Bytes).subarray(left));
   }
 
   /**
@@ -111,19 +127,10 @@ export class Output {
     const pieces = this.#pieces;
     const chunks = this.#chunks;
     const bytes = this.#bytes;
-    this.#slab = NO_SLAB;
-    this.#at = 0;
-    this.#from = 0;
-    this.#slabs = [];
-    this.#pieces = [];
-    this.#chunks = [];
-    this.#bytes = 0;
+    this.#clear();
     const written = (error?: Error | null): void => {
       // After an error, the system may still read the slabs.
-      if (error === undefined || error === null) {
-        for (const slab of slabs) keepSlab(slab);
-        returnChunks(chunks);
-      }
+      if (error === undefined || error === null) reuse(slabs, chunks);
       done();
     };
     if (pieces.length > 1) socket.cork();
@@ -135,14 +142,25 @@ export class Output {
     return bytes;
   }
 
+  #clear(): void {
+    this.#slab = NO_SLAB;
+    this.#at = 0;
+    this.#from = 0;
+    this.#slabs = [];
+    this.#pieces = [];
+    this.#chunks = [];
+    this.#bytes = 0;
+  }
+
   #closePiece(): void {
     if (this.#at > this.#from) this.#pieces.push(this.#slab.subarray(this.#from, this.#at));
     this.#from = this.#at;
   }
 
-  #nextSlab(): void {
+  #nextSlab(bytesMin: number): void {
     this.#closePiece();
-    this.#slab = takeSlab(Math.min(this.#slabs.length, SLAB_BYTES.length - 1));
+    const size = Math.min(this.#slabs.length, SLAB_BYTES.length - 1);
+    this.#slab = takeSlab(bytesMin > (SLAB_BYTES[size] as number) ? size + 1 : size);
     this.#slabs.push(this.#slab);
     this.#at = 0;
     this.#from = 0;

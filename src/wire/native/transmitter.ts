@@ -312,7 +312,7 @@ export class Transmitter implements Flushing {
     this.#controlBytes = 0;
     this.#openStream = NO_STREAM;
     const { bytes } = this.output;
-    this.output.writeSmall(this.#socket);
+    this.output.writeAtOnce(this.#socket);
     if (this.output.bytes > 0) this.#writeToStream();
     return bytes;
   }

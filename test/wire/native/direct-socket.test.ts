@@ -3,8 +3,8 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readDirectly, writeDirectly } from '../../../src/wire/native/direct-socket.ts';
-import { Output } from '../../../src/wire/native/output.ts';
+import { readDirectly, writeDirectly, writePiecesDirectly } from '../../../src/wire/native/direct-socket.ts';
+import { Output, PIECE_BYTES_MIN } from '../../../src/wire/native/output.ts';
 
 /** More than the system buffers. No four bytes are like others. */
 const MUCH = Buffer.from(Uint32Array.from({ length: 4_000_000 }, (_, at) => at).buffer);
@@ -52,14 +52,22 @@ test('a reader that pauses gets everything in order, and nothing while it pauses
   expect(Buffer.concat(chunks).equals(MUCH)).toBe(true);
 });
 
-test('small outputs arrive whole and in order when the socket runs full', async () => {
+test.each([
+  ['one small part', [1999]],
+  ['parts in several slabs', [2047, PIECE_BYTES_MIN - 1, 3, PIECE_BYTES_MIN - 1, 5000]],
+  ['small and large parts', [9, PIECE_BYTES_MIN, 14, 70_001, 70_001, 3]],
+  ['more pieces than one writev takes', Array.from({ length: 1200 }, (_, i) => (i % 2 === 0 ? 9 : PIECE_BYTES_MIN))],
+])('outputs of %s arrive whole and in order when the socket runs full', async (_, parts) => {
   const output = new Output();
-  const BYTES = 1999;
-  for (let at = 0; at < MUCH.length; at += BYTES) {
-    output.add(MUCH, at, Math.min(at + BYTES, MUCH.length));
-    output.writeSmall(near);
+  let writtenAtOnce = 0;
+  for (let at = 0; at < MUCH.length; ) {
+    for (const bytes of parts) output.add(MUCH, at, (at = Math.min(at + bytes, MUCH.length)));
+    const { bytes } = output;
+    output.writeAtOnce(near);
+    writtenAtOnce += bytes - output.bytes;
     if (output.bytes > 0) output.writeTo(near, () => undefined);
   }
+  expect(writtenAtOnce).toBeGreaterThan(0);
   expect(near.writableLength).toBeGreaterThan(0);
   near.end();
   expect((await buffer(far)).equals(MUCH)).toBe(true);
@@ -70,4 +78,5 @@ test('nothing is written before what waits in the stream, to a closed socket, or
   near.write('first');
   const sockets = [near, far.destroy(), new PassThrough()];
   expect(sockets.map((socket) => writeDirectly(socket, MUCH, 1))).toEqual([0, 0, 0]);
+  expect(sockets.map((socket) => writePiecesDirectly(socket, [MUCH]))).toEqual([0, 0, 0]);
 });
