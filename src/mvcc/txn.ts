@@ -34,32 +34,41 @@ export interface TxnPlan {
 
 type Write = PutOperation | DeleteRangeOperation;
 
+/** What a transaction shares with those inside of it while they are planned. */
+interface Planning {
+  readonly state: StoreState;
+  readonly newest: number;
+  readonly comparing: Comparing;
+  /** The writes that are planned so far. */
+  readonly writes: Write[];
+}
+
 /**
  * Plans by the state at revision `newest`: the current revision, unless others write between the steps. Throws
  * RequestError leaseNotFound, keyNotFound, futureRevision or compacted for the first operation that must be refused.
  */
 export function planSteps(state: StoreState, txn: TxnOperation, newest: number): Steps<TxnPlan> {
-  const comparing = new Comparing(state, newest);
-  const writes: Write[] = [];
-  return plan(txn);
-
-  function* plan({ compare, success, failure }: TxnOperation): Steps<TxnPlan> {
-    const succeeded = yield* comparing.holdAll(compare);
-    const steps: TxnPlan['steps'][number][] = [];
-    for (const operation of succeeded ? success : failure) {
-      if (operation.kind === 'txn') steps.push(yield* plan(operation));
-      else steps.push(checked(state, operation, writes, newest));
-    }
-    return { kind: 'plan', succeeded, steps };
-  }
+  return planTxn({ state, newest, comparing: new Comparing(state, newest), writes: [] }, txn);
 }
 
-/** Returns the operation, if it may run after these writes. */
+/**
+ * Not a function inside of planSteps: V8 would make a new class of generators for each transaction, which keeps the
+ * request in memory until the next full collection.
+ */
+function* planTxn(planning: Planning, { compare, success, failure }: TxnOperation): Steps<TxnPlan> {
+  const succeeded = yield* planning.comparing.holdAll(compare);
+  const steps: TxnPlan['steps'][number][] = [];
+  for (const operation of succeeded ? success : failure) {
+    if (operation.kind === 'txn') steps.push(yield* planTxn(planning, operation));
+    else steps.push(checked(planning, operation));
+  }
+  return { kind: 'plan', succeeded, steps };
+}
+
+/** Returns the operation, if it may run after the writes that are planned. */
 function checked(
-  state: StoreState,
+  { state, newest, writes }: Planning,
   operation: Exclude<Operation, TxnOperation>,
-  writes: Write[],
-  newest: number,
 ): RangeOperation | Write {
   switch (operation.kind) {
     case 'put':

@@ -14,6 +14,8 @@ import {
   Store,
   type TxnOperation,
 } from '../../src/mvcc/index.ts';
+import { StoreState } from '../../src/mvcc/state.ts';
+import { planSteps } from '../../src/mvcc/txn.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { rangeOperation } from '../support/range-operation.ts';
 import { RecordMap } from '../support/record-map.ts';
@@ -165,4 +167,12 @@ test('an operation on few keys counts as short, however large the store is', () 
   expect(store.isLong(txn([put('a', '1'), range({ range: { key: keyAt(1), end: undefined } })]))).toBe(false);
   // Each alone is short.
   expect(store.isLong(txn([few, del(keyAt(KEYS_PER_STEP), keyAt(KEYS_PER_STEP + 1))]))).toBe(true);
+});
+
+test('the plans of all transactions are generators of one class', () => {
+  // With a class for each, V8 would keep every request until a full collection.
+  const txn: TxnOperation = { kind: 'txn', compare: [], success: [], failure: [] };
+  const state = new StoreState(new RecordMap(), leasesOf(), false);
+  const [first, second] = [planSteps(state, txn, 1), planSteps(state, txn, 1)];
+  expect(Object.getPrototypeOf(first) === Object.getPrototypeOf(second)).toBe(true);
 });
