@@ -30,7 +30,7 @@ export class StreamTable {
   /** Up to this id, it is not known who ended a stream. */
   #forgottenId = 0;
   /** The content that is still to come on streams that announced its length. */
-  readonly #promisedBytes = new Map<number, number>();
+  readonly #promisedBytes = new AscendingMap<{ left: number }>();
 
   get size(): number {
     return this.#open.size;
@@ -72,7 +72,7 @@ export class StreamTable {
   /** `contentBytes` is the length that the client has announced, if any. */
   add(stream: OpenStream, contentBytes: number | undefined): void {
     this.#open.set(stream.id, stream);
-    if (contentBytes !== undefined) this.#promisedBytes.set(stream.id, contentBytes);
+    if (contentBytes !== undefined) this.#promisedBytes.set(stream.id, { left: contentBytes });
   }
 
   /** The stream is over. Does nothing if it was not open. */
@@ -107,9 +107,9 @@ export class StreamTable {
   /** Counts content that has arrived, or its end. Returns false if the length is not the announced one. */
   isAsPromised(id: number, bytes: number, isEnd: boolean): boolean {
     if (this.#promisedBytes.size === 0) return true;
-    const left = this.#promisedBytes.get(id);
-    if (left === undefined) return true;
-    this.#promisedBytes.set(id, left - bytes);
-    return isEnd ? left === bytes : left >= bytes;
+    const promised = this.#promisedBytes.get(id);
+    if (promised === undefined) return true;
+    promised.left -= bytes;
+    return isEnd ? promised.left === 0 : promised.left >= 0;
   }
 }
