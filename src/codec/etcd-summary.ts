@@ -1,9 +1,10 @@
 /** The figures of `etcdutl snapshot status` for an etcd snapshot. */
 
-import { type Bytes, bytesOf, crc32c, EMPTY_BYTES } from '../base/index.ts';
+import { type Bytes, bytesOf, EMPTY_BYTES } from '../base/index.ts';
 import { decodeKeyValue } from '../mvcc/index.ts';
 import type { BoltReader } from './bolt-reader.ts';
 import { decodeRevisionKey } from './etcd-buckets.ts';
+import { quickCrc32c } from './quick-crc32c.ts';
 
 export interface EtcdSummary {
   /** The newest revision. */
@@ -27,9 +28,9 @@ export function summarizeEtcd(file: BoltReader): EtcdSummary {
   let crc = 0;
   let revision = 1;
   for (const name of file.names()) {
-    crc = crc32c(bytesOf(name), crc);
+    crc = quickCrc32c(bytesOf(name), crc);
     for (const [key, value] of name === 'meta' ? meta : file.rows(name)) {
-      crc = crc32c(value, crc32c(key, crc));
+      crc = quickCrc32c(value, quickCrc32c(key, crc));
       const place = name === 'key' ? decodeRevisionKey(key) : undefined;
       if (place === undefined) continue;
       revision = place.main;

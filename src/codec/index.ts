@@ -23,6 +23,7 @@ export * from './peer-members.ts';
 export * from './peer-question.ts';
 export * from './proto-reader.ts';
 export * from './proto-writer.ts';
+export { quickCrc32c } from './quick-crc32c.ts';
 export * from './raft-entry.ts';
 export * from './raft-message.ts';
 export * from './response-header.ts';

@@ -18,7 +18,8 @@
  * has the sequence number of that file (8 more bytes).
  */
 
-import { assert, type Bytes, crc32c, EMPTY_BYTES } from '../base/index.ts';
+import { assert, type Bytes, EMPTY_BYTES } from '../base/index.ts';
+import { quickCrc32c } from './quick-crc32c.ts';
 import { ENTRY_HEAD_BYTES_MAX, type Entry, writeEntryHead } from './raft-entry.ts';
 import { StrictReader, varintBytes, writeVarint } from './strict.ts';
 
@@ -96,7 +97,7 @@ export class WalRecordWriter {
   entry(entry: Entry): void {
     const head = this.#entryHead;
     const headBytes = writeEntryHead(head, 0, entry);
-    this.#crc = crc32c(entry.data, crc32c(head, this.#crc, 0, headBytes));
+    this.#crc = quickCrc32c(entry.data, quickCrc32c(head, this.#crc, 0, headBytes));
     let at = this.#frame('entry', headBytes + entry.data.length);
     // A loop: set() is slower for so few bytes.
     for (let i = 0; i < headBytes; i++) this.#bytes[at++] = head[i] as number;
@@ -105,7 +106,7 @@ export class WalRecordWriter {
   }
 
   record(type: Exclude<WalRecordType, 'entry' | 'crc'>, data: Bytes): void {
-    this.#crc = crc32c(data, this.#crc);
+    this.#crc = quickCrc32c(data, this.#crc);
     const at = this.#frame(type, data.length);
     this.#bytes.set(data, at);
     this.#pad(at + data.length);

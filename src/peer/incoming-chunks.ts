@@ -3,7 +3,8 @@
  * chunks have arrived and the checksum is right. Otherwise it throws.
  */
 
-import { type Bytes, type Clock, crc32c } from '../base/index.ts';
+import { type Bytes, type Clock } from '../base/index.ts';
+import { quickCrc32c } from '../codec/index.ts';
 import { SNAPSHOT_BUFFERED_BYTES_MAX, SNAPSHOT_STALLED_MS_MAX } from './limits.ts';
 
 export interface ChunkSource {
@@ -35,7 +36,7 @@ export class IncomingChunks implements AsyncIterable<Bytes> {
 
   push(data: Bytes): void {
     if (this.#end !== undefined || data.length === 0) return;
-    this.#crc = crc32c(data, this.#crc);
+    this.#crc = quickCrc32c(data, this.#crc);
     this.#waiting.push(data);
     this.#waitingBytes += data.length;
     if (!this.#isPaused && this.#waitingBytes >= SNAPSHOT_BUFFERED_BYTES_MAX) {

@@ -7,8 +7,8 @@
  *     -> crc, last                   <- SnapshotAck
  */
 
-import { assert, type Bytes, type Clock, crc32c, Status, type Timer } from '../base/index.ts';
-import { encodeSnapshotChunk, type PeerHello } from '../codec/index.ts';
+import { assert, type Bytes, type Clock, Status, type Timer } from '../base/index.ts';
+import { encodeSnapshotChunk, type PeerHello, quickCrc32c } from '../codec/index.ts';
 import type { MessageOf } from '../raft/index.ts';
 import type { ClientCall, ClientConnection } from '../wire/index.ts';
 import type { OpenChannel } from './channel.ts';
@@ -69,7 +69,7 @@ export class SnapshotUpload {
         if (next.done === true) break;
         const data = next.value;
         assert(data.length <= SNAPSHOT_CHUNK_BYTES_MAX, `a chunk of ${data.length} bytes`);
-        crc = crc32c(data, crc);
+        crc = quickCrc32c(data, crc);
         await this.#write(encodeSnapshotChunk({ data }));
       }
       this.#isAllSent = true;

@@ -3,8 +3,8 @@
  * them. A member that stops reading is given up, because the state holds on to old files of the store.
  */
 
-import { type Bytes, type Clock, crc32c, Status } from '../base/index.ts';
-import { decodePeerFrame, encodeSnapshotChunk } from '../codec/index.ts';
+import { type Bytes, type Clock, Status } from '../base/index.ts';
+import { decodePeerFrame, encodeSnapshotChunk, quickCrc32c } from '../codec/index.ts';
 import type { MemberId } from '../raft/index.ts';
 import { type CallContext, type SendStream, Writable } from '../wire/index.ts';
 import { helloProblem } from './hello.ts';
@@ -47,7 +47,7 @@ export async function sendState(
   let crc = 0;
   try {
     for await (const data of snapshot.chunks) {
-      crc = crc32c(data, crc);
+      crc = quickCrc32c(data, crc);
       if (!(await write(encodeSnapshotChunk({ data })))) return;
     }
     await write(encodeSnapshotChunk({ crc, last: true }));

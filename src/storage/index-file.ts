@@ -10,7 +10,8 @@
  * blocks after the last one that the store knows of; they are ignored.
  */
 
-import { type Bytes, bytesOf, crc32c, equalBytes } from '../base/index.ts';
+import { type Bytes, bytesOf, equalBytes } from '../base/index.ts';
+import { quickCrc32c } from '../codec/index.ts';
 import type { Disk, DiskFile } from './disk.ts';
 
 const NAME = 'INDEX';
@@ -146,7 +147,7 @@ class FrameWriter {
   add(payload: Bytes): void {
     if (this.#piece.length === 0) this.#piece = new Uint8Array(PIECE_BYTES);
     if (this.#used + HEAD_BYTES + payload.length > PIECE_BYTES) this.flush();
-    this.crc = crc32c(payload, this.crc);
+    this.crc = quickCrc32c(payload, this.crc);
     const head = new DataView(this.#piece.buffer, this.#used, HEAD_BYTES);
     head.setUint32(0, payload.length, true);
     head.setUint32(4, this.crc, true);
@@ -201,7 +202,7 @@ class FrameReader {
     if (length > BLOCK_BYTES_MAX) throw new IndexFileDamagedError('a block is too long');
     if (this.#to - this.#from < HEAD_BYTES + length) await this.#fill(HEAD_BYTES + length);
     const payload = this.#piece.subarray(this.#from + HEAD_BYTES, this.#from + HEAD_BYTES + length);
-    this.crc = crc32c(payload, this.crc);
+    this.crc = quickCrc32c(payload, this.crc);
     if (this.crc !== crc) throw new IndexFileDamagedError('a block is not as it was written');
     this.#from += HEAD_BYTES + length;
     return payload;

@@ -20,7 +20,8 @@
  */
 
 import { readdir, readFile } from 'node:fs/promises';
-import { type Bytes, crc32c } from '../base/index.ts';
+import { type Bytes } from '../base/index.ts';
+import { quickCrc32c } from '../codec/index.ts';
 import { errorCode } from './disk.ts';
 
 const BLOCK_BYTES = 32 * 1024;
@@ -121,7 +122,7 @@ export function encodeLevelLog(record: Bytes): Bytes {
   return Buffer.concat(parts);
 }
 
-export const maskedCrc = (bytes: Bytes): number => masked(crc32c(bytes));
+export const maskedCrc = (bytes: Bytes): number => masked(quickCrc32c(bytes));
 
 /** LevelDB's form of a CRC-32C: rotated right by 15 bits, and a constant added. */
 export function masked(crc: number): number {

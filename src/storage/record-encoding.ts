@@ -13,7 +13,8 @@
  * of records and the sum of their keys' hashes. A record that is lost, or that reappears, changes both.
  */
 
-import { assert, type Bytes, copyBytes, crc32c, EMPTY_BYTES } from '../base/index.ts';
+import { assert, type Bytes, copyBytes, EMPTY_BYTES } from '../base/index.ts';
+import { quickCrc32c } from '../codec/index.ts';
 import type { ScannedRecord, StoreMark } from '../mvcc/index.ts';
 import type { Applied } from './backend.ts';
 import { mix, recordHash } from './record-hash.ts';
@@ -57,7 +58,7 @@ const FLAG_TOMBSTONE = 1;
 
 /** The KeyValue is in `bytes`, between `from` and `to`. */
 const recordCrc = (hash: number, flag: number, bytes: Bytes, from: number, to: number): number =>
-  crc32c(bytes, flag === FLAG_PUT ? hash : ~hash >>> 0, from, to);
+  quickCrc32c(bytes, flag === FLAG_PUT ? hash : ~hash >>> 0, from, to);
 
 /** Writes a record's value at `at`: the head of RECORD_HEAD_BYTES, and the KeyValue between `from` and `to`. */
 export function writeRecordValue(
@@ -104,7 +105,7 @@ const CRC_BYTES = 4;
 /** Puts a CRC before the bytes. It covers `key` as well. */
 export function encodeChecked(key: string, bytes: Bytes): Bytes {
   const value = new Uint8Array(CRC_BYTES + bytes.length);
-  writeUint32(value, 0, crc32c(bytes, textHash(key)));
+  writeUint32(value, 0, quickCrc32c(bytes, textHash(key)));
   value.set(bytes, CRC_BYTES);
   return value;
 }
@@ -113,7 +114,7 @@ export function encodeChecked(key: string, bytes: Bytes): Bytes {
 export function decodeChecked(key: string, value: Bytes): Bytes | undefined {
   if (value.length < CRC_BYTES) return undefined;
   const bytes = value.subarray(CRC_BYTES);
-  return readUint32(value, 0) === crc32c(bytes, textHash(key)) ? bytes : undefined;
+  return readUint32(value, 0) === quickCrc32c(bytes, textHash(key)) ? bytes : undefined;
 }
 
 /** Describes the whole table. Every batch writes it. */

@@ -14,7 +14,8 @@
  * damage on the way. The order of keys and the two counts reveal rows that are missing, repeated or stale.
  */
 
-import { assert, type Bytes, crc32c } from '../base/index.ts';
+import { assert, type Bytes } from '../base/index.ts';
+import { quickCrc32c } from '../codec/index.ts';
 import { DataDirectoryError, SnapshotDamagedError } from './backend.ts';
 import type { Row, TableView } from './ordered-table.ts';
 import {
@@ -67,7 +68,7 @@ function tail(rowCount: number, crc: number): Bytes {
   const bytes = new Uint8Array(TAIL_BYTES);
   const view = new DataView(bytes.buffer);
   view.setFloat64(2, rowCount, true);
-  view.setUint32(10, crc32c(bytes.subarray(0, 10), crc), true);
+  view.setUint32(10, quickCrc32c(bytes.subarray(0, 10), crc), true);
   return bytes;
 }
 
@@ -122,7 +123,7 @@ class ChunkWriter {
   }
 
   #sum(): void {
-    this.#crc = crc32c(this.#chunk.subarray(this.#summed, this.#used), this.#crc);
+    this.#crc = quickCrc32c(this.#chunk.subarray(this.#summed, this.#used), this.#crc);
     this.#summed = this.#used;
   }
 
@@ -316,7 +317,7 @@ class Input {
   sum(crc: number): number {
     const read = this.#bytes.subarray(this.#summed, this.#at);
     this.#summed = this.#at;
-    return crc32c(read, crc);
+    return quickCrc32c(read, crc);
   }
 
   // ---- Numbers and text, `from` bytes ahead ----

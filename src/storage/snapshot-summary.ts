@@ -1,6 +1,7 @@
 /** Figures of a snapshot. It is read and checked whole, without making a store of it. */
 
-import { type Bytes, crc32c } from '../base/index.ts';
+import { type Bytes } from '../base/index.ts';
+import { quickCrc32c } from '../codec/index.ts';
 import { SnapshotDamagedError } from './backend.ts';
 import { decodeSummary } from './record-encoding.ts';
 import { SnapshotReader } from './snapshot-encoding.ts';
@@ -20,7 +21,7 @@ export async function summarize(chunks: AsyncIterable<Bytes>): Promise<SnapshotS
   const encoder = new TextEncoder();
   let crc = 0;
   for await (const chunk of chunks) {
-    for (const [key, value] of reader.push(chunk)) crc = crc32c(value, crc32c(encoder.encode(key), crc));
+    for (const [key, value] of reader.push(chunk)) crc = quickCrc32c(value, quickCrc32c(encoder.encode(key), crc));
   }
   const content = decodeSummary(reader.finish());
   if (content === undefined || 'otherFormat' in content)

@@ -10,7 +10,7 @@
  * has the snapshot's mark, and all entries before the file are void.
  */
 
-import { assert, type Bytes, crc32c, EMPTY_BYTES, equalBytes, unreachable } from '../base/index.ts';
+import { assert, type Bytes, EMPTY_BYTES, equalBytes, unreachable } from '../base/index.ts';
 import {
   decodeEntry,
   decodeHardState,
@@ -18,6 +18,7 @@ import {
   decodeWalMetadata,
   type Entry,
   type HardState,
+  quickCrc32c,
   readWalRecord,
   type SnapshotMark,
   sealAt,
@@ -209,7 +210,7 @@ class WalReader {
     const record = readWalRecord(this.#file, this.#position);
     const metadata =
       record.kind === 'record' && record.type === 'metadata' ? decodeWalMetadata(record.data) : undefined;
-    if (record.kind !== 'record' || metadata === undefined || crc32c(record.data, this.#crc) !== record.crc) {
+    if (record.kind !== 'record' || metadata === undefined || quickCrc32c(record.data, this.#crc) !== record.crc) {
       throw new WalDamagedError(segment.path, this.#position, 'it does not say whose log it is');
     }
     if (this.#metadataBytes !== undefined && !equalBytes(record.data, this.#metadataBytes)) {
@@ -259,7 +260,7 @@ class WalReader {
       this.#sealEnd = seal.end;
       return undefined;
     }
-    const crc = crc32c(record.data, this.#crc);
+    const crc = quickCrc32c(record.data, this.#crc);
     if (crc !== record.crc) return 'a CRC that does not fit';
     const fault = this.#takeData(record, segment);
     if (fault !== undefined) return fault;
