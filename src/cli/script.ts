@@ -2,25 +2,25 @@
  * Runs a CommonJS file of the build from its bytecode, if that was saved for this version of Node.
  *
  *     member.cjs                   the source; the build has turned its import() into importModule()
- *     member.cjs.v24.16.0-x64      SHA-256 of source and bytecode, then the bytecode of all functions
+ *     member.cjs.v24.16.0-x64      CRC-32 of source and bytecode, then the bytecode of all functions
  *
  * Node's own compile cache has only a file's top level, so each function would still be compiled at its first call.
  * V8 refuses bytecode that was made with other flags, but notices neither damage nor a changed source of the same
- * length. The hash does. In all these cases the source is compiled as usual.
+ * length. The CRC does. In all these cases the source is compiled as usual.
  */
 
 // An import of these modules would also load the parts that they load on demand.
-const { createHash } = process.getBuiltinModule('node:crypto');
 const { existsSync, readFileSync, writeFileSync } = process.getBuiltinModule('node:fs');
 const { createRequire, Module } = process.getBuiltinModule('node:module');
 const paths = process.getBuiltinModule('node:path');
 const { setFlagsFromString } = process.getBuiltinModule('node:v8');
 const { Script } = process.getBuiltinModule('node:vm');
+const { crc32 } = process.getBuiltinModule('node:zlib');
 
 /** member-command.ts with all that it imports (vite.config.ts). */
 export const MEMBER_SCRIPT: string = paths.join(import.meta.dirname, '../bundle/member.cjs');
 
-const HASH_BYTES = 32;
+const CRC_BYTES = 4;
 
 export interface LoadedScript {
   readonly exports: unknown;
@@ -49,14 +49,16 @@ export function saveBytecode(path: string): void {
   // Before the bytecode is taken, because it records the flags.
   setFlagsFromString('--lazy');
   const bytecode = script.createCachedData();
-  writeFileSync(bytecodePath(path), Buffer.concat([hashOf(source, bytecode), bytecode]));
+  const head = Buffer.alloc(CRC_BYTES);
+  head.writeUInt32LE(crcOf(source, bytecode));
+  writeFileSync(bytecodePath(path), Buffer.concat([head, bytecode]));
 }
 
 function savedBytecode(path: string, source: Buffer): Buffer | undefined {
   try {
     const file = readFileSync(bytecodePath(path));
-    const bytecode = file.subarray(HASH_BYTES);
-    return hashOf(source, bytecode).equals(file.subarray(0, HASH_BYTES)) ? bytecode : undefined;
+    const bytecode = file.subarray(CRC_BYTES);
+    return crcOf(source, bytecode) === file.readUInt32LE() ? bytecode : undefined;
   } catch {
     return undefined;
   }
@@ -64,8 +66,7 @@ function savedBytecode(path: string, source: Buffer): Buffer | undefined {
 
 export const bytecodePath = (path: string): string => `${path}.${process.version}-${process.arch}`;
 
-const hashOf = (source: Buffer, bytecode: Buffer): Buffer =>
-  createHash('sha256').update(source).update(bytecode).digest();
+const crcOf = (source: Buffer, bytecode: Buffer): number => crc32(bytecode, crc32(source));
 
 /** Every line keeps its number. */
 const asFunction = (source: Buffer): string =>
