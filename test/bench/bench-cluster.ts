@@ -5,7 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type MemberStatus, statusOf } from './raw-call.ts';
-import { BenchServer, type ServerOptions } from './server-process.ts';
+import { BenchServer, peerUrlOf, type ServerOptions } from './server-process.ts';
 
 export const MEMBERS = 3;
 const AGREED_WITHIN_MS = 30_000;
@@ -26,7 +26,7 @@ export class BenchCluster implements AsyncDisposable {
     options: Pick<ServerOptions, 'side' | 'command' | 'settleMs'>,
     places: readonly MemberPlace[],
   ): Promise<BenchCluster> {
-    const initialCluster = places.map(({ clientPort }, i) => `${nameOf(i)}=http://127.0.0.1:${clientPort + 1}`).join();
+    const initialCluster = places.map(({ clientPort }, i) => `${nameOf(i)}=${peerUrlOf(clientPort)}`).join();
     const starts = places.map((place, i) =>
       BenchServer.start({ ...options, ...place, place: { name: nameOf(i), initialCluster }, isReady: hasLeader }),
     );

@@ -69,6 +69,7 @@ const WORKS = [
   'embedded',
   'million',
   'console',
+  'size',
 ];
 
 /** Runs a bench to its end. Resolves to its rows. */
@@ -110,6 +111,8 @@ test('a quick run measures every work', { timeout: BENCH_WITHIN_MS }, async ({ s
     'memory',
     'start',
     'a million watchers',
+    'a new member gets them',
+    'revoking the leases',
     'console',
   ]) {
     expect(measures).toContain(word);

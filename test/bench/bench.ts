@@ -12,6 +12,7 @@ import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { Authority } from '../../cluster/certificates/index.ts';
 import { BenchCluster, MEMBERS } from './bench-cluster.ts';
+import { withLearner } from './learner.ts';
 import type { Sample } from './sample.ts';
 import { BenchServer, type ServerOptions, type Side } from './server-process.ts';
 import type { Front, Stage, Work } from './work.ts';
@@ -51,6 +52,8 @@ export class Bench {
   readonly #samples: Sample[] = [];
   readonly #failures: string[] = [];
   readonly #seconds = new Map<string, number>();
+  /** A member keeps its ports with its data directory: its peer URL is in there. */
+  readonly #portOf = new Map<string, number>();
   #root = '';
   #servers = 0;
   /** How many processors, from 0 on, are the servers'. */
@@ -121,6 +124,8 @@ export class Bench {
           const tls = { ...(await certificateFiles(files)), port: this.#nextPort() };
           return await this.#withServerOn(side, dataDir, (server) => use(server, tls.port), tls);
         }),
+      withLearner: (of, use) =>
+        this.#onNewDirectory(side, (dataDir) => withLearner(of, { dataDir, clientPort: this.#nextPort() }, use)),
       withFront: (front, use) =>
         this.#onNewDirectory(side, async (directory) => {
           const options = { ...this.#base('etcd'), processor: this.#processorOf(0) };
@@ -162,7 +167,9 @@ export class Bench {
     use: (server: BenchServer) => Promise<T>,
     tls?: ServerOptions['tls'],
   ): Promise<T> {
-    const place = { dataDir, clientPort: this.#nextPort(), processor: this.#processorOf(0), tls };
+    const clientPort = this.#portOf.get(dataDir) ?? this.#nextPort();
+    this.#portOf.set(dataDir, clientPort);
+    const place = { dataDir, clientPort, processor: this.#processorOf(0), tls };
     await using server = await BenchServer.start({ ...this.#base(side), ...place });
     // Without the await the server would be stopped before it is used.
     return await use(server);

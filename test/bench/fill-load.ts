@@ -30,7 +30,8 @@ export async function fill(job: FillJob): Promise<void> {
       const send = (): void => {
         for (; inFlight < txnsInFlight && next < job.keys; inFlight++) {
           const end = Math.min(next + putsPerTxn, job.keys);
-          connection.send(connection.openStream(headers, 'initial', sink), grpcMessage(txnOf(next, end, value)), true);
+          const txn = txnOf(next, end, value, job.isLeased === true ? 1 + next / putsPerTxn : undefined);
+          connection.send(connection.openStream(headers, 'initial', sink), grpcMessage(txn), true);
           next = end;
         }
         connection.flush();
@@ -51,9 +52,9 @@ export async function fill(job: FillJob): Promise<void> {
   }
 }
 
-function txnOf(from: number, to: number, value: Buffer): Uint8Array {
+function txnOf(from: number, to: number, value: Buffer, lease: number | undefined): Uint8Array {
   const success = Array.from({ length: to - from }, (_, i) => ({
-    request_put: { key: Buffer.from(fillKey(from + i)), value },
+    request_put: { key: Buffer.from(fillKey(from + i)), value, lease: lease ?? null },
   }));
   return etcdserverpb.TxnRequest.encode({ success }).finish();
 }

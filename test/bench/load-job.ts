@@ -15,6 +15,8 @@ export interface FillJob {
   /** As many as a server takes by default, unless said otherwise. */
   readonly putsPerTxn?: number;
   readonly txnsInFlight?: number;
+  /** The keys of the first transaction are put on lease 1, those of the second on lease 2, and so on. */
+  readonly isLeased?: boolean;
 }
 
 /** Opens the watchers, then as many again, and holds them until it is told to end. */

@@ -19,6 +19,8 @@ import { RawConnection } from './raw-client.ts';
 export interface ClusterPlace {
   readonly name: string;
   readonly initialCluster: string;
+  /** The cluster runs already, and has been told of this member. */
+  readonly joins?: boolean;
 }
 
 /** A second client port, which speaks TLS. */
@@ -50,6 +52,11 @@ export interface ServerOptions {
   /** Unless said otherwise it is ready when it answers a linearizable read. */
   readonly isReady?: (port: number) => Promise<boolean>;
 }
+
+/** The name of the member of a cluster of one. */
+export const ALONE = 'default';
+
+export const peerUrlOf = (clientPort: number): string => `http://127.0.0.1:${clientPort + 1}`;
 
 const READY_WITHIN_MS = 300_000;
 const ASK_EVERY_MS = 5;
@@ -210,13 +217,13 @@ function commandLine(options: ServerOptions): string[] {
 }
 
 function memberFlags(options: ServerOptions): string[] {
-  const { tls, place = { name: 'default', initialCluster: `default=http://127.0.0.1:${options.clientPort + 1}` } } =
-    options;
+  const { tls } = options;
+  const peer = peerUrlOf(options.clientPort);
+  const place: ClusterPlace = options.place ?? { name: ALONE, initialCluster: `${ALONE}=${peer}` };
   const clients = [
     `http://127.0.0.1:${options.clientPort}`,
     ...(tls === undefined ? [] : [`https://127.0.0.1:${tls.port}`]),
   ].join();
-  const peer = `http://127.0.0.1:${options.clientPort + 1}`;
   const isEtcd = programOf(options.command) === 'etcd';
   return [
     `--data-dir=${options.dataDir}`,
@@ -226,6 +233,7 @@ function memberFlags(options: ServerOptions): string[] {
     `--listen-peer-urls=${peer}`,
     `--initial-advertise-peer-urls=${peer}`,
     `--initial-cluster=${place.initialCluster}`,
+    `--initial-cluster-state=${place.joins === true ? 'existing' : 'new'}`,
     ...(tls === undefined ? [] : [`--cert-file=${tls.certFile}`, `--key-file=${tls.keyFile}`]),
     '--log-level=warn',
     ...(isEtcd ? ['--logger=zap', '--enable-pprof'] : []),

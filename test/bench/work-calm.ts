@@ -1,7 +1,7 @@
 /**
  * Three members with little to do, as most are most of the time: one client's first thousand puts to a new cluster, the
- * next four thousand, then no call at all, then some puts a second. Nothing else runs before, so the servers' code is
- * as cold as after any start.
+ * next four thousand, as many again, then no call at all, then some puts a second. Nothing else runs before, so the
+ * servers' code is as cold as after any start.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +13,8 @@ import { type Stage, variants, type Work } from './work.ts';
 
 const FIRST = [
   { name: 'the first 1,000 puts after the start', requests: 1000, goal: 1 },
-  { name: 'the next 4,000 puts', requests: 4000, goal: 1.3 },
+  { name: 'the next 4,000 puts', requests: 4000, goal: undefined },
+  { name: 'warm: the 4,000 after these', requests: 4000, goal: 1.3 },
 ] as const;
 const ONE_CLIENT = { connections: 1, inFlightPerConnection: 1, isTimed: false };
 

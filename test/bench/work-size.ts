@@ -1,12 +1,14 @@
 /**
  * The cost of many keys, with --keys of them and with ten times as many: filling an empty server, a start after a kill
- * and after an orderly stop, and then memory, a count of all keys, a range, HashKV, a compaction, and the longest hold
- * of the event loop. This work is not part of the usual table; ask for it with --only.
+ * and after an orderly stop, and then memory, a count of all keys, a range, HashKV, a compaction, a snapshot for a new
+ * member, leases, and the longest hold of the event loop. This work is not part of the usual table; ask for it with
+ * --only.
  */
 
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { eventLoopHold } from './event-loop-hold.ts';
 import { fillKey } from './fill-load.ts';
+import { grantLeases, revokeLeases } from './lease-load.ts';
 import { runLoad } from './load-child.ts';
 import { call, RANGE_PATH, revisionOf } from './raw-call.ts';
 import { less, type Measured } from './sample.ts';
@@ -19,6 +21,11 @@ const RANGE_KEYS = 1000;
 const RANGES = 200;
 /** The part of the keys that is put again, so that the compaction has something to remove. */
 const PUT_AGAIN = 1 / 10;
+/** The part of the keys that is put on leases. The keys of one transaction share a lease. */
+const LEASED = 1 / 10;
+const LEASE_SECONDS = 3600;
+const LEASE_CALLS_IN_FLIGHT = 8;
+const RECEIVED_BYTES = /^etcd_network_peer_received_bytes_total\{.*?\} (\S+)/gm;
 const COMPACT_PATH = '/etcdserverpb.KV/Compact';
 const HASH_KV_PATH = '/etcdserverpb.Maintenance/HashKV';
 /** The limit for operations on all ten million keys, which pause in between. */
@@ -51,6 +58,8 @@ async function measure(stage: Stage, keys: number): Promise<Measured[]> {
   const found = await stage.withServerOn(directory, async (server) => [
     less(`${of}: start after an orderly stop`, 's', server.startMs / 1000),
     ...(await use(server, keys, of)),
+    ...(await join(stage, server, of)),
+    ...(await lease(server, keys, of)),
   ]);
   return [...filled, ...started, ...found];
 }
@@ -89,6 +98,42 @@ async function use(server: BenchServer, keys: number, of: string): Promise<Measu
     less(`${of}: a range of ${RANGE_KEYS.toLocaleString('en')}`, 'ms', (1000 * ranging) / RANGES),
     less(`${of}: HashKV`, 's', hashing),
     less(`${of}: compacting, a tenth of them put again`, 's', compacting),
+    ...holds,
+  ];
+}
+
+async function join(stage: Stage, server: BenchServer, of: string): Promise<Measured[]> {
+  const before = server.isNode ? await server.metrics() : '';
+  return await stage.withLearner(server, async (learner) => {
+    let bytes = 0;
+    for (const [, value = ''] of (await learner.metrics()).matchAll(RECEIVED_BYTES)) bytes += Number(value);
+    return [
+      less(`${of}: a new member gets them, from the start of its process`, 's', learner.startMs / 1000),
+      less(`${of}: what it is sent`, 'MB', bytes / 1e6),
+      ...(await eventLoopHold(server, `sending ${of} to a new member`, before)),
+    ];
+  });
+}
+
+async function lease(server: BenchServer, keys: number, of: string): Promise<Measured[]> {
+  const { port } = server;
+  const leases = Math.ceil((keys * LEASED) / PUTS_PER_TXN);
+  const plan = { port, leases, ttlSeconds: LEASE_SECONDS, inFlight: LEASE_CALLS_IN_FLIGHT };
+  const job = { port, keys: leases * PUTS_PER_TXN, valueBytes: VALUE_BYTES, putsPerTxn: PUTS_PER_TXN };
+  const before = server.isNode ? await server.metrics() : '';
+  const putting = await secondsFor(async () => {
+    await grantLeases(plan);
+    await runLoad({ kind: 'fill', ...job, isLeased: true });
+  });
+  const holds = await eventLoopHold(server, `leasing a tenth of ${of}`, before);
+  const memoryBytes = await server.settledMemoryBytes();
+  const revoking = await secondsFor(() => revokeLeases(plan));
+  const left = Number((await range(server, 0, keys, true)).count);
+  if (left !== keys - job.keys) throw new Error(`${left} of ${keys} keys are left when ${job.keys} have ended`);
+  return [
+    less(`${of}: putting a tenth on leases, ${PUTS_PER_TXN} on each`, 's', putting),
+    less(`${of}: memory with these`, 'MB', memoryBytes / 1e6),
+    less(`${of}: revoking the leases`, 's', revoking),
     ...holds,
   ];
 }

@@ -35,6 +35,8 @@ export interface Stage {
   withTlsServer<T>(use: (server: BenchServer, tlsPort: number) => Promise<T>): Promise<T>;
   /** The same with three members. */
   withCluster<T>(use: (cluster: BenchCluster) => Promise<T>): Promise<T>;
+  /** The same with a learner that joins a cluster of one. It is ready when it has that member's revision. */
+  withLearner<T>(of: BenchServer, use: (learner: BenchServer) => Promise<T>): Promise<T>;
   /** The same with an etcd, whichever side it is, and somebody in front of it. */
   withFront<T>(front: Front, use: (front: BenchServer, upstream: BenchServer) => Promise<T>): Promise<T>;
   /** The same on a data directory that stays for all rounds of this side. */
