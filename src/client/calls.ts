@@ -42,7 +42,7 @@ import {
 } from './kv-wire.ts';
 import { type LeaseGrantResult, type LeaseTimeResult, leaseField, leaseGrantResult, leaseTimeResult } from './lease.ts';
 import { type HashKvResult, hashKvResult, type MemberStatus, statusResult } from './maintenance.ts';
-import { type MemberAddResult, type MembersResult, memberIdField, memberInfoOf } from './members.ts';
+import { type MemberAddResult, type MembersResult, memberIdField, memberInfoOf, peerUrlsOfInput } from './members.ts';
 import { checkNames, EXTENT } from './options.ts';
 import { printAs } from './printing.ts';
 import type { Retry } from './retry.ts';
@@ -246,8 +246,7 @@ export class ClientCalls {
     peerUrls: readonly string[],
     options: { readonly isLearner?: boolean } & CallOptions = {},
   ): Promise<MemberAddResult> {
-    if (!Array.isArray(peerUrls)) throw new TypeError("peerUrls must be an array: ['http://host:2380']");
-    const message = { peerURLs: [...peerUrls], isLearner: options.isLearner ?? false };
+    const message = { peerURLs: peerUrlsOfInput(peerUrls), isLearner: options.isLearner ?? false };
     const request = etcdserverpb.MemberAddRequest.encode(message).finish();
     const answer = await this.#call(`${CLUSTER}/MemberAdd`, request, 'unsent', options);
     const { member, members } = etcdserverpb.MemberAddResponse.decode(answer);
@@ -260,6 +259,14 @@ export class ClientCalls {
     const request = etcdserverpb.MemberRemoveRequest.encode(message).finish();
     const response = await this.#call(`${CLUSTER}/MemberRemove`, request, 'unsent', options);
     return { members: etcdserverpb.MemberRemoveResponse.decode(response).members.map(memberInfoOf) };
+  }
+
+  /** Replaces the URLs at which the other members reach a member: before it is started on another host or port. */
+  async memberUpdate(id: bigint, peerUrls: readonly string[], options: CallOptions = {}): Promise<MembersResult> {
+    const fields = { ...memberIdField(idOfInput(id, 'a member')), peerURLs: peerUrlsOfInput(peerUrls) };
+    const request = etcdserverpb.MemberUpdateRequest.encode(etcdserverpb.MemberUpdateRequest.fromObject(fields));
+    const response = await this.#call(`${CLUSTER}/MemberUpdate`, request.finish(), 'unsent', options);
+    return { members: etcdserverpb.MemberUpdateResponse.decode(response).members.map(memberInfoOf) };
   }
 
   /** Makes a learner a voting member. Rejects with `learnerNotReady` while it lacks too much of the leader's log. */

@@ -43,3 +43,9 @@ export function memberInfoOf(member: etcdserverpb.Member.$Properties): MemberInf
 export function memberIdField(id: bigint): { readonly ID: string } {
   return { ID: BigInt.asUintN(64, id).toString() };
 }
+
+/** @internal */
+export function peerUrlsOfInput(peerUrls: readonly string[]): string[] {
+  if (!Array.isArray(peerUrls)) throw new TypeError("peerUrls must be an array: ['http://host:2380']");
+  return [...peerUrls];
+}
