@@ -7,6 +7,7 @@
 
 import { assert, type Bytes, EMPTY_BYTES, type Key, keyOf, Slab } from '../base/index.ts';
 import { PageKey } from './page-key.ts';
+import type { KeyRevision } from './revision-numbers.ts';
 
 export interface KeyValue {
   readonly key: Key;
@@ -35,10 +36,12 @@ const VERSION = 4 << 3;
 const VALUE = (5 << 3) | 2;
 const LEASE = 6 << 3;
 
+/** Up to here numbers are shifted. Division takes several times as long. */
+const SHIFTED_MAX = 0x7fff_ffff;
+
 function varintSize(value: number): number {
-  let size = 1;
-  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) size++;
-  return size;
+  if (value > SHIFTED_MAX) return 1 + varintSize(Math.floor(value / 0x80));
+  return 1 + Math.floor((31 - Math.clz32(value | 1)) / 7);
 }
 
 function bigVarintSize(value: bigint): number {
@@ -50,10 +53,8 @@ function bigVarintSize(value: bigint): number {
 function writeVarint(to: Bytes, at: number, value: number): number {
   let rest = value;
   let position = at;
-  while (rest >= 0x80) {
-    to[position++] = (rest % 0x80) | 0x80;
-    rest = Math.floor(rest / 0x80);
-  }
+  for (; rest > SHIFTED_MAX; rest = Math.floor(rest / 0x80)) to[position++] = (rest % 0x80) | 0x80;
+  for (; rest >= 0x80; rest >>= 7) to[position++] = (rest & 0x7f) | 0x80;
   to[position++] = rest;
   return position;
 }
@@ -69,6 +70,15 @@ function writeBigVarint(to: Bytes, at: number, value: bigint): number {
   return position;
 }
 
+/** The bytes of a field with a number. 0 is left out. */
+const numberSize = (value: number): number => (value > 0 ? 1 + varintSize(value) : 0);
+
+function writeNumber(to: Bytes, at: number, tag: number, value: number): number {
+  if (value <= 0) return at;
+  to[at] = tag;
+  return writeVarint(to, at + 1, value);
+}
+
 const slab = new Slab();
 
 /** Encodes a KeyValue: fields in order, zeros and empty ones left out, as every proto3 encoder does. */
@@ -76,9 +86,7 @@ export function encodeKeyValue(kv: KeyValue): Bytes {
   const { key, createRevision, modRevision, version, value, lease } = kv;
   let size = 0;
   if (key.length > 0) size += 1 + varintSize(key.length) + key.length;
-  if (createRevision > 0) size += 1 + varintSize(createRevision);
-  if (modRevision > 0) size += 1 + varintSize(modRevision);
-  if (version > 0) size += 1 + varintSize(version);
+  size += numberSize(createRevision) + numberSize(modRevision) + numberSize(version);
   if (value.length > 0) size += 1 + varintSize(value.length) + value.length;
   if (lease !== 0n) size += 1 + bigVarintSize(lease);
 
@@ -89,18 +97,9 @@ export function encodeKeyValue(kv: KeyValue): Bytes {
     at = writeVarint(bytes, at, key.length);
     for (let i = 0; i < key.length; i++) bytes[at++] = key.charCodeAt(i);
   }
-  if (createRevision > 0) {
-    bytes[at++] = CREATE_REVISION;
-    at = writeVarint(bytes, at, createRevision);
-  }
-  if (modRevision > 0) {
-    bytes[at++] = MOD_REVISION;
-    at = writeVarint(bytes, at, modRevision);
-  }
-  if (version > 0) {
-    bytes[at++] = VERSION;
-    at = writeVarint(bytes, at, version);
-  }
+  at = writeNumber(bytes, at, CREATE_REVISION, createRevision);
+  at = writeNumber(bytes, at, MOD_REVISION, modRevision);
+  at = writeNumber(bytes, at, VERSION, version);
   if (value.length > 0) {
     bytes[at++] = VALUE;
     at = writeVarint(bytes, at, value.length);
@@ -111,6 +110,20 @@ export function encodeKeyValue(kv: KeyValue): Bytes {
     bytes[at++] = LEASE;
     at = writeBigVarint(bytes, at, lease);
   }
+  return bytes;
+}
+
+/** Encodes a pair without value and lease, as encodeKeyValue would. It makes no string of the key. */
+export function encodeKeyOnly(key: PageKey, { createRevision, main, version }: KeyRevision): Bytes {
+  const keyBytes = key.length + key.tail.length;
+  const numbersBytes = numberSize(createRevision) + numberSize(main) + numberSize(version);
+  const bytes = slab.cut(numberSize(keyBytes) + keyBytes + numbersBytes);
+  let at = writeNumber(bytes, 0, KEY, keyBytes);
+  for (let i = 0; i < key.length; i++) bytes[at++] = key.bytes[i] as number;
+  if (keyBytes > key.length) bytes.set(key.tail, at);
+  at = writeNumber(bytes, at + key.tail.length, CREATE_REVISION, createRevision);
+  at = writeNumber(bytes, at, MOD_REVISION, main);
+  writeNumber(bytes, at, VERSION, version);
   return bytes;
 }
 

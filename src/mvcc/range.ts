@@ -18,8 +18,9 @@
  */
 
 import { assert, type Bytes, compareBytes, EMPTY_BYTES, type Key, unreachable } from '../base/index.ts';
-import { decodeKeyValue, encodeKeyValue, valueOf } from './key-value.ts';
+import { decodeKeyValue, encodeKeyOnly, encodeKeyValue, valueOf } from './key-value.ts';
 import type { RangeOperation, RangeResult } from './operation.ts';
+import { PageKey } from './page-key.ts';
 import type { KeyRevision } from './revision-numbers.ts';
 import { SlicedSort } from './sliced-sort.ts';
 import { KEPT_BYTES_MAX, type StoreState } from './state.ts';
@@ -32,7 +33,11 @@ const KEYS_COUNTED_PER_ROW = 32;
 /** The index makes the key as a string only when `key` is read. Most ranges need only the keys in the records. */
 interface Keyed {
   readonly key: Key;
+  readKey?(into: PageKey): void;
 }
+
+/** The key of a row that is being encoded. */
+const ROW_KEY = new PageKey();
 
 interface Row extends Keyed {
   readonly revision: KeyRevision;
@@ -218,8 +223,9 @@ export class RangeReading {
   #keyValue(keyed: Keyed, revision: KeyRevision, record?: Bytes): Bytes {
     if (!this.#operation.keysOnly) return record ?? this.#record(revision);
     if (record !== undefined) return encodeKeyValue({ ...decodeKeyValue(record), value: EMPTY_BYTES });
-    const { createRevision, main: modRevision, version } = revision;
-    return encodeKeyValue({ key: keyed.key, createRevision, modRevision, version, value: EMPTY_BYTES, lease: 0n });
+    if (keyed.readKey === undefined) ROW_KEY.set(keyed.key);
+    else keyed.readKey(ROW_KEY);
+    return encodeKeyOnly(ROW_KEY, revision);
   }
 }
 

@@ -3,9 +3,11 @@ import { expect, test } from 'vitest';
 import { keyOf } from '../../src/base/index.ts';
 import { mvccpb } from '../../src/gen/etcd.js';
 import { decodeKeyValue, encodeKeyValue, valueOf } from '../../src/mvcc/index.ts';
-import { IndexedFields } from '../../src/mvcc/key-value.ts';
+import { encodeKeyOnly, IndexedFields } from '../../src/mvcc/key-value.ts';
+import { PageKey } from '../../src/mvcc/page-key.ts';
 
-const revision = fc.oneof(fc.nat(300), fc.maxSafeNat());
+const nearPowerOfTwo = fc.tuple(fc.integer({ min: 1, max: 52 }), fc.nat(1)).map(([bits, less]) => 2 ** bits - less);
+const revision = fc.oneof(fc.nat(300), fc.maxSafeNat(), nearPowerOfTwo);
 const pair = fc.record({
   key: fc.uint8Array({ maxLength: 300 }).map(keyOf),
   createRevision: revision,
@@ -66,4 +68,17 @@ test('cut bytes are noticed', () => {
     if (!isField) expect(() => fields.read(bytes, 0, end), `cut at ${end}`).toThrow('ends within');
   }
   expect(() => decodeKeyValue(Uint8Array.of(0x38, 1))).toThrow('unknown field tag');
+});
+
+test('a key alone is encoded as a pair without value and lease', () => {
+  const key = new PageKey();
+  const long = fc.uint8Array({ minLength: 250, maxLength: 300 }).map(keyOf);
+  fc.assert(
+    fc.property(pair, fc.option(long), (some, longKey) => {
+      const kv = { ...some, key: longKey ?? some.key, value: new Uint8Array(0), lease: 0n };
+      key.set(kv.key);
+      expect(encodeKeyOnly(key, { ...kv, main: kv.modRevision, sub: 0 })).toEqual(encodeKeyValue(kv));
+    }),
+    { seed: 7, numRuns: 300 },
+  );
 });
