@@ -90,12 +90,14 @@ interface WireSort {
   readonly by: etcdserverpb.RangeRequest.SortTarget;
   readonly order: etcdserverpb.RangeRequest.SortOrder;
 }
+const SORT: Names<NonNullable<GetOptions['sort']>> = { by: true, order: true };
 const UNSORTED: WireSort = { by: SortTarget.KEY, order: SortOrder.NONE };
 
 /** Programs also say 'desc', 'DESCEND' and 'modRevision'. */
 function sortOf(sort: GetOptions['sort'] | string): WireSort {
   if (!sort) return UNSORTED;
   const given: { readonly by?: unknown; readonly order?: unknown } = typeof sort === 'string' ? { order: sort } : sort;
+  checkNames('sort', given, SORT);
   const { by = 'key', order } = given;
   const target = Object.keys(SORT_TARGETS).find((name) => String(by).toLowerCase().startsWith(name)) ?? by;
   return {

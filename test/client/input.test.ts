@@ -103,6 +103,7 @@ describe('options', () => {
   test.each([
     ['a slip', () => client.get('a', given({ prefx: true })), "get has no option 'prefx': did you mean 'prefix'?"],
     ['another case', () => client.put('a', 'b', given({ prevKV: true })), "did you mean 'prevKv'?"],
+    ['of a sort', () => client.get('a', { sort: given({ by: 'mod', ordre: 'descend' }) }), "did you mean 'order'?"],
     ['in a transaction', () => client.txn({ success: [get('a', given({ limitt: 1 }))] }), "did you mean 'limit'?"],
     ['of a list', () => client.memberList(given({ serialisable: true })), "did you mean 'serializable'?"],
     ['other lists', () => client.txn(given({ if: [], else: [] })), 'compare, success and failure, not if, else'],
