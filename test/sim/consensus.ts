@@ -4,7 +4,7 @@
  *
  * - Log matching: entries with the same index and term are equal, and follow equal entries.
  * - There is at most one leader in a term. Nobody votes twice in a term. Votes and accepted entries are on disk before
- *   they are sent.
+ *   they are sent. A member that starts remembers its vote.
  * - A leader has everything that was committed before its term. What it commits is on the disks of a majority, or of
  *   both majorities in a joint configuration.
  * - Committed entries never change, and are the same for all. Only entries that are committed and on the member's own
@@ -25,6 +25,8 @@ export interface Look {
   readonly log: MemberLog;
   readonly isLeader: boolean;
   readonly term: number;
+  /** A function, because it is too slow for every step. */
+  readonly vote: () => string | undefined;
   readonly commit: number;
   readonly applied: number;
   readonly revision: number;
@@ -115,6 +117,7 @@ export class Consensus {
     ensure(term >= marks.term, () => `the term of ${id} goes back from ${marks.term} to ${term}`);
     ensure(commit >= marks.commit, () => `the commit index of ${id} goes back from ${marks.commit} to ${commit}`);
     ensure(applied >= marks.applied, () => `the applied index of ${id} goes back from ${marks.applied} to ${applied}`);
+    if (marks.term === 0) this.#remembersVote(look);
     // A follower's commit index may come from messages of this turn, whose entries it has not written yet. They are
     // checked when they are applied.
     this.led(look, marks);
@@ -165,6 +168,13 @@ export class Consensus {
       () =>
         `${voter} votes in term ${term} for ${candidate}; on its disk is term ${durable.term}, vote ${durable.vote}`,
     );
+  }
+
+  /** A second vote needs a restart in the middle of an election. That is too rare to wait for. */
+  #remembersVote({ id, log: { durable }, term, vote }: Look): void {
+    if (durable.term !== term || durable.vote === 0n) return;
+    const known = raftId(durable.vote);
+    ensure(known === vote(), () => `${id} has forgotten its vote for ${known} in term ${term}`);
   }
 
   #leads({ id, term, log }: Look): void {

@@ -292,6 +292,7 @@ export class SimulatedMember {
       log: this.log,
       isLeader: node.isLeader,
       term: node.term,
+      vote: () => node.log.status().vote,
       commit: committedIndex,
       applied: appliedIndex,
       revision: node.revision,

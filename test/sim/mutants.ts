@@ -73,7 +73,7 @@ export const MUTANTS: readonly Mutant[] = [
     '  file.write(unsynced.subarray(0, 0), position);',
   ),
   mutant(
-    15,
+    1,
     'vote-forgotten-at-start',
     'the vote on disk is not read at the start',
     'node/stored-log.ts',
