@@ -58,6 +58,7 @@ export const ALONE = 'default';
 
 export const peerUrlOf = (clientPort: number): string => `http://127.0.0.1:${clientPort + 1}`;
 
+const QUOTA_BYTES = 8 * 1024 ** 3;
 const READY_WITHIN_MS = 300_000;
 const ASK_EVERY_MS = 5;
 const STOP_WITHIN_MS = 30_000;
@@ -235,6 +236,8 @@ function memberFlags(options: ServerOptions): string[] {
     `--initial-cluster=${place.initialCluster}`,
     `--initial-cluster-state=${place.joins === true ? 'existing' : 'new'}`,
     ...(tls === undefined ? [] : [`--cert-file=${tls.certFile}`, `--key-file=${tls.keyFile}`]),
+    // Ten million keys come near etcd's default.
+    `--quota-backend-bytes=${QUOTA_BYTES}`,
     '--log-level=warn',
     ...(isEtcd ? ['--logger=zap', '--enable-pprof'] : []),
   ];
