@@ -102,8 +102,10 @@ async function use(server: BenchServer, keys: number, of: string): Promise<Measu
   ];
 }
 
+/** Not for etcd: on its leader's processor, its learner did not have a million keys after five minutes. */
 async function join(stage: Stage, server: BenchServer, of: string): Promise<Measured[]> {
-  const before = server.isNode ? await server.metrics() : '';
+  if (!server.isNode) return [];
+  const before = await server.metrics();
   return await stage.withLearner(server, async (learner) => {
     let bytes = 0;
     for (const [, value = ''] of (await learner.metrics()).matchAll(RECEIVED_BYTES)) bytes += Number(value);
