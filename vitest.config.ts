@@ -5,7 +5,7 @@ import { defineConfig } from 'vitest/config';
  * their time. So each must undo what it changes for all, such as spies and variables.
  */
 const WITHOUT_SERVERS =
-  'test/{auth,base,codec,lease,machine,mvcc,node,peer,raft,rpc,storage,tls,watch}/**/!(kill).test.ts';
+  'test/{auth,base,codec,lease,machine,mvcc,node,peer,raft,rpc,storage,tls,tree,watch}/**/!(kill).test.ts';
 
 export default defineConfig({
   test: {

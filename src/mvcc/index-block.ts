@@ -4,7 +4,7 @@
  */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, type Key } from '../base/index.ts';
-import { commonLength, KEY_BYTES_SHORT, PageKey } from './page-key.ts';
+import { commonLength, KEY_BYTES_SHORT, PageKey } from '../tree/index.ts';
 import { StoreDamagedError } from './restore.ts';
 
 export const BLOCK_KIND = { keys: 1, operations: 2, leased: 3, begin: 4, deleted: 5 };

@@ -1,5 +1,5 @@
 /**
- * The store of all revisions. Start at store.ts. `key-index`, `page-*` and `revision-chains` are its index in memory;
+ * The store of all revisions. Start at store.ts. `key-index` and `revision-chains` are its index in memory;
  * the records themselves are in a backend (backend.ts).
  */
 

@@ -18,17 +18,13 @@
  *     compact(4)                    4.0 tombstone  |  5.0 v1          a watch from 4 hears of the delete
  *     compact(5)                                      5.0 v1
  *
- * All of it is outside of V8's heap: the keys with their newest revisions in pages (page-tree.ts), the revisions before
- * in chains (revision-chains.ts). A key that was put once costs its own bytes, without those that its neighbours begin
- * with as well, and about fifty.
+ * All of it is outside of V8's heap: the keys with their newest revisions in pages (tree/page-tree.ts), the revisions
+ * before in chains (revision-chains.ts). A key that was put once costs its own bytes, without those that its neighbours
+ * begin with as well, and about fifty.
  */
 
 import { assert, InvariantError, type Key } from '../base/index.ts';
-import type { PageCount } from './page-count.ts';
-import type { PageKey } from './page-key.ts';
-import type { Place } from './page-place.ts';
-import { HAS_PAST, IS_ALIVE } from './page-sums.ts';
-import { PageTree } from './page-tree.ts';
+import { HAS_PAST, IS_ALIVE, type PageCount, type PageKey, PageTree, type Place } from '../tree/index.ts';
 import { RevisionChains } from './revision-chains.ts';
 import {
   createRevisionAt,

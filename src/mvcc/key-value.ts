@@ -6,7 +6,7 @@
  */
 
 import { assert, type Bytes, EMPTY_BYTES, type Key, keyOf, Slab } from '../base/index.ts';
-import { PageKey } from './page-key.ts';
+import { PageKey } from '../tree/index.ts';
 import type { KeyRevision } from './revision-numbers.ts';
 
 export interface KeyValue {

@@ -18,9 +18,9 @@
  */
 
 import { assert, type Bytes, compareBytes, EMPTY_BYTES, type Key, unreachable } from '../base/index.ts';
+import { PageKey } from '../tree/index.ts';
 import { decodeKeyValue, encodeKeyOnly, encodeKeyValue, valueOf } from './key-value.ts';
 import type { RangeOperation, RangeResult } from './operation.ts';
-import { PageKey } from './page-key.ts';
 import type { KeyRevision } from './revision-numbers.ts';
 import { SlicedSort } from './sliced-sort.ts';
 import { KEPT_BYTES_MAX, type StoreState } from './state.ts';

@@ -12,7 +12,7 @@
  * the revision that it leads to, and nothing reads at a compacted revision.
  */
 
-import { bytesOfChunks, makeRoom } from './chunk.ts';
+import { bytesOfChunks, makeRoom } from '../tree/index.ts';
 import { mainAt, olderAt, REVISION_NUMBERS, setOlderAt, subAt } from './revision-numbers.ts';
 
 /** After the numbers of the revision: the second link, and the main of the revision that it leads to. */

@@ -17,9 +17,9 @@
  */
 
 import { type Bytes, bytesOf, KEY_INFINITY, type Key, keyOf } from '../base/index.ts';
+import { PageKey } from '../tree/index.ts';
 import type { StoreMark } from './backend.ts';
 import { BLOCK_KIND, BlockReader, BlockWriter, KeysWriter } from './index-block.ts';
-import { PageKey } from './page-key.ts';
 import { type Restoration, StoreDamagedError } from './restore.ts';
 import type { StoreState } from './state.ts';
 

@@ -4,7 +4,7 @@ import { keyOf } from '../../src/base/index.ts';
 import { mvccpb } from '../../src/gen/etcd.js';
 import { decodeKeyValue, encodeKeyValue, valueOf } from '../../src/mvcc/index.ts';
 import { encodeKeyOnly, IndexedFields } from '../../src/mvcc/key-value.ts';
-import { PageKey } from '../../src/mvcc/page-key.ts';
+import { PageKey } from '../../src/tree/index.ts';
 
 const nearPowerOfTwo = fc.tuple(fc.integer({ min: 1, max: 52 }), fc.nat(1)).map(([bits, less]) => 2 ** bits - less);
 const revision = fc.oneof(fc.nat(300), fc.maxSafeNat(), nearPowerOfTwo);

@@ -10,6 +10,7 @@
  *     storage  wire  ops
  *     machine  codec  tls
  *     raft  mvcc  watch  lease  auth         watch -> mvcc is the one import on a level
+ *     tree
  *     base  gen
  *
  * Pure folders are functions of their arguments: no platform, no packages, no time, no chance, nothing asynchronous.
@@ -21,6 +22,7 @@ import { matches, type Rule, type Source, type Violation, violation } from './so
 
 const LEVELS: readonly (readonly string[])[] = [
   ['base', 'gen'],
+  ['tree'],
   ['raft', 'mvcc', 'watch', 'lease', 'auth'],
   ['machine', 'codec', 'tls'],
   ['storage', 'wire', 'ops'],
@@ -46,7 +48,7 @@ const ONLY: Readonly<Record<string, readonly string[]>> = {
   cluster: ['base', 'client'],
 };
 
-const PURE = new Set(['base', 'raft', 'mvcc', 'watch', 'lease', 'auth', 'machine']);
+const PURE = new Set(['base', 'tree', 'raft', 'mvcc', 'watch', 'lease', 'auth', 'machine']);
 
 /** A library is met in one place, behind a port of ours; elsewhere nobody knows it. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {

@@ -1,8 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { below, KEY_INFINITY, type Key, SeededPrng } from '../../src/base/index.ts';
-import { HAS_PAST, IS_ALIVE } from '../../src/mvcc/page-sums.ts';
-import { PageTree } from '../../src/mvcc/page-tree.ts';
+import { HAS_PAST, IS_ALIVE, PageTree } from '../../src/tree/index.ts';
 
 const NUMBERS = 3;
 
