@@ -105,7 +105,7 @@ export class AuthStore {
 
   /** For each of the keys of a lease. A lease without keys is open to every user. */
   checkKeys(caller: Caller, access: Access, keys: KeysInOrder): void {
-    if (!this.#enabled || keys.size === 0) return;
+    if (!this.#enabled || keys.firstFrom('') === undefined) return;
     this.#checkCurrent(caller);
     if (!this.allowsKeys(caller.username, access, keys)) throw new RequestError('permissionDenied');
   }

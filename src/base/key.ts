@@ -34,21 +34,28 @@ export interface KeysInOrder {
   firstFrom(key: Key): Key | undefined;
   /** All of them, as of now. */
   all(): readonly Key[];
-  /** The same as a list of short lists, which takes much less time than one list. */
-  runs(): readonly (readonly Key[])[];
+  /**
+   * All of them as they are when the loop begins, in short lists, between which they may change. Keys that are removed
+   * before their turn come last.
+   */
+  runs(): Iterable<readonly Key[]>;
 }
 
 export const EMPTY_BYTES: Bytes = new Uint8Array(0);
 
-/** Enough characters to save calls, few enough for the arguments of one call. */
-const CHARACTERS_PER_CALL = 4096;
+/** Characters that are made into a string by one call. */
+const CHARACTERS_PER_CALL = 256;
+/** The arguments of that call, by their number. V8 takes them from a plain array three times as fast as from bytes. */
+const CHARACTERS: number[][] = Array.from({ length: CHARACTERS_PER_CALL + 1 }, () => []);
 
-/** The key with these bytes. It copies them. */
-export function keyOf(bytes: Bytes): Key {
-  if (bytes.length <= CHARACTERS_PER_CALL) return String.fromCharCode.apply(null, bytes as unknown as number[]);
+/** The key with these bytes, or with those between `from` and `to`. It copies them. */
+export function keyOf(bytes: Bytes, from = 0, to: number = bytes.length): Key {
   let key = '';
-  for (let at = 0; at < bytes.length; at += CHARACTERS_PER_CALL) {
-    key += String.fromCharCode.apply(null, bytes.subarray(at, at + CHARACTERS_PER_CALL) as unknown as number[]);
+  for (let at = from; at < to; at += CHARACTERS_PER_CALL) {
+    const length = Math.min(to - at, CHARACTERS_PER_CALL);
+    const characters = CHARACTERS[length] as number[];
+    for (let i = 0; i < length; i++) characters[i] = bytes[at + i] as number;
+    key += String.fromCharCode.apply(null, characters);
   }
   return key;
 }

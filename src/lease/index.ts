@@ -5,4 +5,3 @@ export * from './lease-time.ts';
 export * from './leases.ts';
 export * from './lessor.ts';
 export * from './limits.ts';
-export * from './ordered-keys.ts';

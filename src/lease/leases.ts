@@ -12,10 +12,10 @@
  * in the log.
  */
 
-import { hashOfId, hashOfKey, type Key, type KeysInOrder, present, RequestError, SplitMap } from '../base/index.ts';
+import { assert, hashOfId, type Key, type KeysInOrder, RequestError, SplitMap } from '../base/index.ts';
 import { Grants } from './grants.ts';
+import { LeasedKeys } from './leased-keys.ts';
 import { LEASE_TTL_SECONDS_MAX } from './limits.ts';
-import { OrderedKeys } from './ordered-keys.ts';
 
 export interface Lease {
   /** An int64, and not 0. */
@@ -33,33 +33,33 @@ export interface Lease {
 
 interface LeaseRecord extends Lease {
   remainingTtl: number;
-  readonly keys: OrderedKeys;
   /** Its place in the order of grants. */
   readonly grant: number;
 }
 
-/** A lease, and the order of its keys. */
-const LEASE_HEAP_BYTES = 500;
-/** A key of usual length, and its places in two maps. */
-const LEASED_KEY_HEAP_BYTES = 200;
+/** A lease, and its deadlines if this member leads. */
+const LEASE_HEAP_BYTES = 400;
 
 /** No lease. */
 export const NO_LEASE = 0n;
 
-const NO_KEYS: KeysInOrder = new OrderedKeys();
-
 export class Leases {
   readonly #leases = new SplitMap<bigint, LeaseRecord>(hashOfId);
   readonly #grants = new Grants<LeaseRecord>();
-  readonly #leaseOf = new SplitMap<Key, bigint>(hashOfKey);
+  readonly #keys = new LeasedKeys();
 
   get size(): number {
     return this.#leases.size;
   }
 
-  /** Memory that they take in V8's heap, about. */
+  /** The memory of leases and their keys, about. */
+  get bytes(): number {
+    return this.#leases.size * LEASE_HEAP_BYTES + this.#keys.bytes;
+  }
+
+  /** The part of `bytes` that is in V8's heap. */
   get heapBytes(): number {
-    return this.#leases.size * LEASE_HEAP_BYTES + this.#leaseOf.size * LEASED_KEY_HEAP_BYTES;
+    return this.#leases.size * LEASE_HEAP_BYTES + this.#keys.heapBytes;
   }
 
   exists(id: bigint): boolean {
@@ -80,13 +80,13 @@ export class Leases {
     return this.#grants.after(few);
   }
 
-  /** The keys of a lease. */
+  /** The keys of a lease: a view that changes with them. */
   keysOf(id: bigint): KeysInOrder {
-    return this.#leases.get(id)?.keys ?? NO_KEYS;
+    return this.#keys.keysOf(id);
   }
 
   leaseOf(key: Key): bigint {
-    return this.#leaseOf.get(key) ?? NO_LEASE;
+    return this.#keys.leaseOf(key) ?? NO_LEASE;
   }
 
   /** Throws RequestError: leaseNotFound for id 0, leaseTtlTooLarge, leaseExists. */
@@ -99,7 +99,7 @@ export class Leases {
 
   /** Adds a lease that was read from disk. */
   restore({ id, ttl, remainingTtl, grantedAt }: Lease): Lease {
-    const lease: LeaseRecord = { id, ttl, remainingTtl, grantedAt, keys: new OrderedKeys(), grant: this.#grants.next };
+    const lease: LeaseRecord = { id, ttl, remainingTtl, grantedAt, grant: this.#grants.next };
     this.#leases.set(id, lease);
     this.#grants.add(lease);
     return lease;
@@ -109,7 +109,7 @@ export class Leases {
   remove(id: bigint): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) throw new RequestError('leaseNotFound');
-    for (const key of lease.keys.all()) this.#leaseOf.delete(key);
+    for (const key of this.keysOf(id).all()) this.#keys.detach(key);
     this.#leases.delete(id);
     this.#grants.delete(lease);
   }
@@ -122,9 +122,9 @@ export class Leases {
     return lease;
   }
 
-  /** The keys that hang on a lease, in no order. */
+  /** The keys that are attached to a lease. Keys may come and go during the loop. */
   leased(): Iterable<readonly [key: Key, lease: bigint]> {
-    return this.#leaseOf.entries();
+    return this.#keys.entries();
   }
 
   // ---- Calls from the store, for every put and delete ----
@@ -135,18 +135,11 @@ export class Leases {
       this.detach(key);
       return;
     }
-    const before = this.#leaseOf.get(key);
-    if (before === id) return;
-    if (before !== undefined) this.#leases.get(before)?.keys.delete(key);
-    this.#leaseOf.set(key, id);
-    present(this.#leases.get(id), `lease ${id} of a key`).keys.add(key);
+    assert(this.#leases.has(id), `missing: lease ${id} of a key`);
+    this.#keys.attach(key, id);
   }
 
   detach(key: Key): void {
-    if (this.#leaseOf.size === 0) return;
-    const id = this.#leaseOf.get(key);
-    if (id === undefined) return;
-    this.#leaseOf.delete(key);
-    this.#leases.get(id)?.keys.delete(key);
+    this.#keys.detach(key);
   }
 }

@@ -253,11 +253,12 @@ export class Machine {
   *#revokeLease({ id, grantedAt }: LeaseRevokeRequest): Steps<Applied> {
     const lease = this.leases.get(id);
     if (lease === undefined || isAnother(lease, grantedAt)) throw new RequestError('leaseNotFound');
-    const keys = this.leases.keysOf(id);
     const write = this.store.begin();
     // Each key leaves the lease when it is deleted.
-    for (let key = keys.firstFrom(''); key !== undefined; key = keys.firstFrom(`${key}\0`)) {
-      yield* write.deleteRangeSteps({ kind: 'deleteRange', range: { key, end: undefined }, prevKv: false });
+    for (const keys of this.leases.keysOf(id).runs()) {
+      for (const key of keys) {
+        yield* write.deleteRangeSteps({ kind: 'deleteRange', range: { key, end: undefined }, prevKv: false });
+      }
     }
     const events = write.end();
     this.leases.remove(id);

@@ -13,7 +13,7 @@
 
 import { type Author, type AuthStore, type Caller, isAuthRequest } from '../auth/index.ts';
 import { unreachable } from '../base/index.ts';
-import { type Leases, OrderedKeys } from '../lease/index.ts';
+import { Leases } from '../lease/index.ts';
 import type { Operation, PutOperation, TxnOperation } from '../mvcc/index.ts';
 import type { MachineRequest } from './request.ts';
 
@@ -58,7 +58,7 @@ export function checkTxnRead(auth: AuthStore, caller: Caller, txn: TxnOperation)
   if (auth.enabled) new OperationCheck(auth, caller, NO_LEASES).check(txn);
 }
 
-const NO_LEASES: LeasedKeys = { keysOf: () => new OrderedKeys() };
+const NO_LEASES: LeasedKeys = new Leases();
 
 class OperationCheck {
   readonly #auth: AuthStore;

@@ -111,9 +111,15 @@ export class KeyIndex {
     return { main, sub, createRevision, version };
   }
 
+  /** Adds a delete at main.sub if the key exists, and returns the put that it ends. */
+  delete(key: Key, main: number, sub: number): KeyRevision | undefined {
+    const replaced = this.get(key, main);
+    if (replaced !== undefined) this.#write(false, main, sub, 0, 0);
+    return replaced;
+  }
+
   /**
-   * Adds a revision as it was recorded; a version of 0 is a tombstone. `put` and `KeyEntry.tombstone` work these
-   * numbers out.
+   * Adds a revision as it was recorded; a version of 0 is a tombstone. `put` and `delete` work these numbers out.
    */
   append(key: Key, main: number, sub: number, createRevision: number, version: number): void {
     this.#write(this.#tree.add(key), main, sub, createRevision, version);

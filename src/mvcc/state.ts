@@ -23,7 +23,8 @@ export interface LeaseBook {
   detach(key: Key): void;
   /** All keys that are attached to a lease. */
   leased?(): Iterable<readonly [key: Key, lease: bigint]>;
-  /** About the memory that leases and their keys take in V8's heap. */
+  /** About the memory that leases and their keys take, and the part of it that is in V8's heap. */
+  readonly bytes?: number;
   readonly heapBytes?: number;
 }
 

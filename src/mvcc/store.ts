@@ -127,9 +127,8 @@ export class Store implements History {
   /** Memory that the data takes. */
   get memory(): MemoryUse {
     const { index, leases, operationCounts } = this.#state;
-    const { heapBytes = 0 } = leases;
-    const bytes = Math.round(index.bytes) + operationCounts.bytes + heapBytes;
-    return { bytes, heapBytes: heapBytes + index.heapBytes };
+    const bytes = Math.round(index.bytes) + operationCounts.bytes + (leases.bytes ?? 0);
+    return { bytes, heapBytes: index.heapBytes + (leases.heapBytes ?? 0) };
   }
 
   get counters(): Readonly<StoreCounters> {

@@ -23,6 +23,7 @@ import type {
   RangeResult,
 } from './operation.ts';
 import { RangeReading } from './range.ts';
+import type { KeyRevision } from './revision-numbers.ts';
 import type { StoreState } from './state.ts';
 import { BYTES_PER_KEY, finish, KEYS_PER_STEP, type Steps } from './steps.ts';
 
@@ -92,12 +93,11 @@ export class WriteTxn {
   /** The same in steps. A step also ends after many operations that looked at few keys each. */
   *deleteRangeSteps({ range, prevKv }: DeleteRangeOperation): Steps<DeleteRangeResult> {
     const { counters } = this.#state;
-    const end = range.end ?? `${range.key}\0`;
     const prevKvs: Bytes[] | undefined = prevKv ? [] : undefined;
     const before = this.#events.length;
     for (let from: Key | undefined = range.key; from !== undefined; ) {
       if (this.endsStep()) yield;
-      from = this.#deleteSome(from, end, prevKvs);
+      from = range.end === undefined ? this.#deleteOne(from, prevKvs) : this.#deleteSome(from, range.end, prevKvs);
     }
     this.#operations++;
     counters.deletes++;
@@ -105,33 +105,43 @@ export class WriteTxn {
     return { kind: 'deleteRange', deleted, prevKvs: prevKvs ?? [], revision: this.revision };
   }
 
+  #deleteOne(key: Key, prevKvs: Bytes[] | undefined): undefined {
+    this.#left--;
+    const replaced = this.#state.index.delete(key, this.#main, this.#events.length);
+    if (replaced !== undefined) this.#deleted(key, replaced, prevKvs);
+  }
+
   /** Deletes as many keys as the step has room for. Returns the first key that it has not looked at. */
   #deleteSome(from: Key, end: Key, prevKvs: Bytes[] | undefined): Key | undefined {
-    const { backend, index, leases } = this.#state;
-    const main = this.#main;
     let next: Key | undefined;
-    index.visit(from, end, (entry) => {
+    this.#state.index.visit(from, end, (entry) => {
       if (this.#left <= 0) {
         next = entry.key;
         return false;
       }
       this.#left--;
-      const replaced = entry.get(main);
+      const replaced = entry.get(this.#main);
       if (replaced === undefined) return true;
-      const { key } = entry;
-      if (prevKvs !== undefined) {
-        const previous = this.#state.record(replaced);
-        this.#left -= Math.floor(previous.length / BYTES_PER_KEY);
-        prevKvs.push(previous);
-      }
-      const sub = this.#events.length;
-      entry.tombstone(main, sub);
-      backend.putRecord(main, sub, true, encodeTombstone(key, 0));
-      leases.detach(key);
-      this.#add({ type: 'delete', key, main, sub, kv: encodeTombstone(key, main), isCreate: false });
+      entry.tombstone(this.#main, this.#events.length);
+      this.#deleted(entry.key, replaced, prevKvs);
       return true;
     });
     return next;
+  }
+
+  /** Does the rest of a delete that is in the index. */
+  #deleted(key: Key, replaced: KeyRevision, prevKvs: Bytes[] | undefined): void {
+    const { backend, leases } = this.#state;
+    const main = this.#main;
+    const sub = this.#events.length;
+    if (prevKvs !== undefined) {
+      const previous = this.#state.record(replaced);
+      this.#left -= Math.floor(previous.length / BYTES_PER_KEY);
+      prevKvs.push(previous);
+    }
+    backend.putRecord(main, sub, true, encodeTombstone(key, 0));
+    leases.detach(key);
+    this.#add({ type: 'delete', key, main, sub, kv: encodeTombstone(key, main), isCreate: false });
   }
 
   /** Reads a range, own writes included. Throws RequestError futureRevision, compacted. */

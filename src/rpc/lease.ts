@@ -8,7 +8,7 @@ import { decodeLeaseGrant, decodeLeaseRevoke, ProtoWriter, writeHeader } from '.
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import type { CallContext, Message, Method } from '../wire/index.ts';
 import { headerOf } from './header.ts';
-import { inSlices } from './in-slices.ts';
+import { gatherInSlices, inSlices } from './in-slices.ts';
 import { type KeepAliveOptions, KeepAliveStream } from './keep-alive-stream.ts';
 import { decodeMessage, encodeMessage, headerFields, int64Of } from './message.ts';
 
@@ -59,8 +59,8 @@ async function leaseTimeToLive(options: LeaseOptions, request: Bytes, call: Call
   member.auth.checkUser(caller);
   const leased = member.leases.keysOf(id);
   if (withKeys) member.auth.checkKeys(caller, 'read', leased);
-  const runs = withKeys ? leased.runs() : [];
   const revision = withKeys ? member.revision : undefined;
+  const runs = withKeys ? await gatherInSlices(clock, leased.runs()) : [];
   const { ttl, grantedTtl } = await member.leases.timeOf(id);
   const writer = new ProtoWriter();
   // A lease that was revoked meanwhile has no keys.

@@ -12,6 +12,10 @@ import type { Pages } from './pages.ts';
 /** Whether the key with these numbers was alive. */
 export type WasAlive = (words: Uint32Array, at: number) => boolean;
 
+/** The range of the count that is under way. */
+const FROM = new PageKey();
+const END = new PageKey();
+
 export class PageCount {
   readonly #leaves: Pages;
   readonly #inner: Pages;
@@ -37,7 +41,9 @@ export class PageCount {
 
   /** Counts the keys with from <= key < end below this page, which is so many levels above the leaves. */
   add(page: number, height: number, from: Key, end: Key): void {
-    this.#add(page, height, from === '' ? undefined : pageKey(from), end === KEY_INFINITY ? undefined : pageKey(end));
+    FROM.set(from);
+    END.set(end);
+    this.#add(page, height, from === '' ? undefined : FROM, end === KEY_INFINITY ? undefined : END);
   }
 
   /** Begins with the page's first key if `from` is undefined, and goes to its last if `end` is. */
@@ -74,10 +80,4 @@ export class PageCount {
       this.#add(below, height - 1, child === first ? from : undefined, child === last ? end : undefined);
     }
   }
-}
-
-function pageKey(key: Key): PageKey {
-  const made = new PageKey();
-  made.set(key);
-  return made;
 }

@@ -24,13 +24,14 @@ export class PageKey {
   /** Its number in Tails; 0 if it has none there. */
   tailId = 0;
 
-  set(key: Key): void {
-    const length = Math.min(key.length, KEY_BYTES_SHORT);
+  /** Takes the key. With `kept`, so many of the present bytes stay before it. */
+  set(key: Key, kept = 0): void {
+    const length = Math.min(key.length, KEY_BYTES_SHORT - kept);
     const { bytes } = this;
-    for (let i = 0; i < length; i++) bytes[i] = key.charCodeAt(i);
-    this.end(length);
+    for (let i = 0; i < length; i++) bytes[kept + i] = key.charCodeAt(i);
+    this.end(kept + length);
     this.tailId = 0;
-    this.tail = key.length > KEY_BYTES_SHORT ? bytesOf(key.slice(KEY_BYTES_SHORT)) : EMPTY_BYTES;
+    this.tail = key.length > length ? bytesOf(key.slice(length)) : EMPTY_BYTES;
   }
 
   /** Takes the key that is in `from`, between `begin` and `end`. */
@@ -87,8 +88,9 @@ export class PageKey {
     bytes[at + 3] = head;
   }
 
-  toKey(): Key {
-    const key = keyOf(this.bytes.subarray(0, this.length));
+  /** The key as a string, without its first `skipped` bytes. */
+  toKey(skipped = 0): Key {
+    const key = keyOf(this.bytes, skipped, this.length);
     return this.tail.length === 0 ? key : key + keyOf(this.tail);
   }
 }

@@ -1,4 +1,4 @@
-/** A key in a leaf of the tree of keys (page-tree.ts), for who visits the keys. */
+/** A key in a leaf of the tree of keys (page-tree.ts), as a visitor sees it. */
 
 import type { Key } from '../base/index.ts';
 import { PageKey } from './page-key.ts';
@@ -15,11 +15,13 @@ export interface Place {
   changed(before: number, after: number, revision: number): void;
 }
 
+/** The key that is being made into a string. */
+const KEY = new PageKey();
+
 /** The place of a visited key; it moves from key to key. */
 export class PlaceInLeaf implements Place {
   readonly #leaves: Pages;
   readonly #sums: PageSums;
-  readonly #key = new PageKey();
   #leaf = 0;
   #slot = 0;
   words: Uint32Array;
@@ -32,8 +34,8 @@ export class PlaceInLeaf implements Place {
   }
 
   get key(): Key {
-    this.readKey(this.#key);
-    return this.#key.toKey();
+    this.readKey(KEY);
+    return KEY.toKey();
   }
 
   readKey(into: PageKey): void {

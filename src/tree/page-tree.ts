@@ -53,10 +53,11 @@ export class PageTree {
    * searched for.
    */
   #end = 0;
-  /** The numbers of the key that was last found or added, and its leaf. */
+  /** The numbers of the key that was last found or added, and its leaf and slot. */
   words: Uint32Array;
   at = 0;
   #leaf = 0;
+  #slot = 0;
 
   /** Each key has `numbers` numbers of 32 bits, which tell its traits. */
   constructor(numbers: number, traitsOf: TraitsOf) {
@@ -92,10 +93,10 @@ export class PageTree {
   }
 
   /** Whether the key is in the tree. If so, `words` and `at` are its numbers. */
-  find(key: Key): boolean {
-    this.#key.set(key);
-    const leaf = this.#descend(this.#key);
-    const slot = this.#leaves.find(leaf, this.#key);
+  find(key: Key | PageKey): boolean {
+    const wanted = this.#pageKey(key);
+    const leaf = this.#descend(wanted);
+    const slot = this.#leaves.find(leaf, wanted);
     if (!this.#leaves.found) return false;
     this.#locate(leaf, slot);
     return true;
@@ -106,8 +107,7 @@ export class PageTree {
    * new key are 0.
    */
   add(key: Key | PageKey): boolean {
-    if (typeof key === 'string') this.#key.set(key);
-    const added = typeof key === 'string' ? this.#key : key;
+    const added = this.#pageKey(key);
     const leaves = this.#leaves;
     if (this.#end !== 0 && leaves.append(this.#end, added))
       return this.#added(this.#end, leaves.countOf(this.#end) - 1);
@@ -134,6 +134,21 @@ export class PageTree {
     this.#sums.changed(this.#leaf, before, after, revision);
   }
 
+  /** Removes the key that `find` has found. Nothing else may be done with the tree in between. */
+  removeFound(): void {
+    this.#end = 0;
+    this.#sums.changed(this.#leaf, this.#traitsOf(this.words, this.at), 0, 0);
+    this.#leaves.remove(this.#leaf, this.#slot);
+    this.#size--;
+    if (this.#leaves.countOf(this.#leaf) < KEYS_SMALL) this.#joinLeaf();
+  }
+
+  #pageKey(key: Key | PageKey): PageKey {
+    if (typeof key !== 'string') return key;
+    this.#key.set(key);
+    return this.#key;
+  }
+
   #added(leaf: number, slot: number): true {
     this.#locate(leaf, slot);
     this.#size++;
@@ -146,21 +161,20 @@ export class PageTree {
    * than it.
    */
   visit(from: Key, end: Key, visitor: (place: Place) => boolean): void {
+    if (from >= end) return;
     const leaves = this.#leaves;
-    this.#key.set(from);
-    let leaf = this.#descend(this.#key);
+    const lastLeaf = end === KEY_INFINITY ? 0 : this.#descend(this.#pageKey(end));
+    const lastStop = lastLeaf === 0 ? 0 : leaves.find(lastLeaf, this.#key);
+    let leaf = this.#descend(this.#pageKey(from));
     let slot = leaves.find(leaf, this.#key);
-    const last = end === KEY_INFINITY ? undefined : new PageKey();
-    last?.set(end);
     const place = new PlaceInLeaf(leaves, this.#sums);
     for (; leaf !== 0; leaf = leaves.linkOf(leaf), slot = 0) {
-      const count = leaves.countOf(leaf);
-      const stop = last === undefined ? count : leaves.find(leaf, last);
+      const stop = leaf === lastLeaf ? lastStop : leaves.countOf(leaf);
       for (; slot < stop; slot++) {
         place.move(leaf, slot);
         if (!visitor(place)) return;
       }
-      if (stop < count) return;
+      if (leaf === lastLeaf) return;
     }
   }
 
@@ -234,6 +248,7 @@ export class PageTree {
 
   #locate(leaf: number, slot: number): void {
     this.#leaf = leaf;
+    this.#slot = slot;
     this.words = this.#leaves.wordsOf(leaf);
     this.at = this.#leaves.cellAt(leaf, slot);
   }

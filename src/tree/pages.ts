@@ -221,7 +221,7 @@ export class Pages {
     }
     const count = (words[base + COUNT] as number) - 1;
     const end = base + SLOTS + SLOT_WORDS * count;
-    for (let i = slotAt; i < end; i++) words[i] = words[i + SLOT_WORDS] as number;
+    words.copyWithin(slotAt, slotAt + SLOT_WORDS, end + SLOT_WORDS);
     words[base + COUNT] = count;
   }
 

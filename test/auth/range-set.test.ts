@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RangeSet } from '../../src/auth/index.ts';
 import { inRange, KEY_INFINITY, type KeyRange, type KeysInOrder } from '../../src/base/index.ts';
-import { OrderedKeys } from '../../src/lease/index.ts';
+import { keysInOrder } from '../support/lease-book.ts';
 
 /** Every key of at most two of these characters; ranges begin and end at keys, so no key between tells more. */
 const LETTERS = ['\0', 'a', 'b', '\xff'];
@@ -62,12 +62,12 @@ test('a list of keys is in the set if each key is; one range is looked up once',
     fc.property(fc.array(range, { maxLength: 6 }), fc.array(fc.constantFrom(...UNIVERSE)), (granted, asked) => {
       const set = new RangeSet(granted);
       const expected = asked.every((one) => set.contains({ key: one, end: undefined }));
-      expect(set.containsAll(new OrderedKeys(asked))).toBe(expected);
+      expect(set.containsAll(keysInOrder(asked))).toBe(expected);
     }),
     { seed: 42, numRuns: 3000 },
   );
   let looks = 0;
-  const many = new OrderedKeys(Array.from({ length: 10_000 }, (_, i) => `${i % 2 === 0 ? 'a' : 'k'}${i}`));
+  const many = keysInOrder(Array.from({ length: 10_000 }, (_, i) => `${i % 2 === 0 ? 'a' : 'k'}${i}`));
   const counted: KeysInOrder = {
     size: many.size,
     all: () => many.all(),

@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest';
 import { type Author, AuthStore, type Caller, NOBODY } from '../../src/auth/index.ts';
 import { bytesOf, type ErrorCode, type Key, RequestError, rangeOf } from '../../src/base/index.ts';
-import { OrderedKeys } from '../../src/lease/index.ts';
 import { checkRequest, checkTxnRead, type MachineRequest } from '../../src/machine/index.ts';
 import type { Compare, Operation, PutOperation, TxnOperation } from '../../src/mvcc/index.ts';
+import { keysInOrder } from '../support/lease-book.ts';
 import { MemoryState } from '../support/memory-state.ts';
 import { rangeOperation as range } from '../support/range-operation.ts';
 
@@ -30,8 +30,7 @@ auth.apply({ kind: 'authUserGrantRole', name: 'alice', role: 'role' });
 auth.apply({ kind: 'authEnable' });
 
 const leased = {
-  keysOf: (lease: bigint): OrderedKeys =>
-    new OrderedKeys(lease === 7n ? ['w1', 'b1'] : lease === 8n ? ['w1', 'r1'] : []),
+  keysOf: (lease: bigint) => keysInOrder(lease === 7n ? ['w1', 'b1'] : lease === 8n ? ['w1', 'r1'] : []),
 };
 const alice: Caller = auth.callerNamed('alice');
 

@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
 import { type Clock, present, RequestError, Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { OrderedKeys } from '../../src/lease/index.ts';
 import { leaseMethods } from '../../src/rpc/lease.ts';
 import type { CallContext, CallStatus, DuplexStream, Message } from '../../src/wire/index.ts';
 import { FakeMember } from '../support/fake-member.ts';
+import { leasesOf } from '../support/lease-book.ts';
 import { longAnswer } from '../support/long-answer.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { people, testAuth, tokenOf } from '../support/test-auth.ts';
@@ -178,14 +178,17 @@ test('a long list of leases is encoded in slices', async () => {
 test('the many keys of a lease are encoded in slices, and are those of one revision', async () => {
   const member = new FakeMember();
   const names = Array.from({ length: 20_000 }, (_, i) => `k${i + 10_000}`);
-  const keys = new OrderedKeys(names);
+  const leases = leasesOf(7n);
+  for (const name of names) leases.attach(name, 7n);
+  const keys = leases.keysOf(7n);
   Object.assign(member.leases, { keysOf: () => keys });
   const { revision } = member;
   const request = pb.LeaseTimeToLiveRequest.encode({ ID: 7, keys: true }).finish();
   const answer = await longAnswer(methodsOf(member), '/etcdserverpb.Lease/LeaseTimeToLive', request, {
     meanwhile: () => {
       const first = keys.firstFrom('');
-      if (first !== undefined) keys.delete(first);
+      if (first !== undefined) leases.detach(first);
+      leases.attach(`later${member.revision}`, 7n);
       member.revision++;
     },
   });

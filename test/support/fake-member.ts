@@ -1,7 +1,7 @@
 /** A member for tests of the services: does what it is told, and remembers what it was asked. */
 
 import { AuthStore } from '../../src/auth/index.ts';
-import { Leases, OrderedKeys } from '../../src/lease/index.ts';
+import { Leases } from '../../src/lease/index.ts';
 import type { RangeOperation, RangeResult, TxnOperation, TxnResult } from '../../src/mvcc/index.ts';
 import {
   type ClusterMember,
@@ -15,6 +15,7 @@ import {
   type Proposal,
   type SavedSnapshot,
 } from '../../src/node/index.ts';
+import { keysInOrder } from './lease-book.ts';
 import { MemoryState } from './memory-state.ts';
 import { SteppedClock } from './stepped-clock.ts';
 
@@ -78,7 +79,7 @@ export class FakeMember implements Member {
     timeOf: async () => ({ ttl: 21, grantedTtl: 60, keys: ['a'] }),
     list: async () => [7n],
     here: new Leases(),
-    keysOf: (id) => new OrderedKeys(id === 7n ? ['a'] : []),
+    keysOf: (id) => keysInOrder(id === 7n ? ['a'] : []),
   };
 
   get leader(): bigint {

@@ -24,10 +24,11 @@ function get(tree: PageTree, key: Key): number | undefined {
   return tree.find(key) ? tree.words[tree.at] : undefined;
 }
 
-/** Whether the key was there. */
+/** Whether the key was there. It is removed in one of the two ways. */
 function remove(tree: PageTree, key: Key): boolean {
   const { size } = tree;
-  tree.sweep(key, (place) => (place.key === key ? 'remove' : 'stop'));
+  if (size % 3 === 0) tree.sweep(key, (place) => (place.key === key ? 'remove' : 'stop'));
+  else if (tree.find(key)) tree.removeFound();
   return tree.size < size;
 }
 
@@ -176,4 +177,17 @@ test('keys are ordered by bytes, and a visit can continue after a key', () => {
   expect(keysOf('a\0', KEY_INFINITY, 2)).toEqual(['a\0', 'ab']);
   expect(keysOf('ab\0', 'b')).toEqual(['a\xff']);
   expect(keysOf('b', 'a')).toEqual([]);
+});
+
+test('a key is added at the end after the last leaf was emptied', () => {
+  const tree = new PageTree(NUMBERS, traitsOf);
+  const keys = Array.from({ length: 1000 }, (_, n) => `key-${1000 + n}`);
+  for (const key of keys) set(tree, key, 1);
+  for (const key of keys.slice(500).reverse()) if (tree.find(key)) tree.removeFound();
+  set(tree, 'key-1999z', 3);
+  tree.check();
+  expect(entriesOf(tree, 'key-1499', KEY_INFINITY)).toEqual([
+    ['key-1499', 1],
+    ['key-1999z', 3],
+  ]);
 });
