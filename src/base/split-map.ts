@@ -70,11 +70,6 @@ export class SplitMap<K, V> {
   }
 }
 
-/** The hash of a lease id. Ids are random or consecutive. */
-export function hashOfId(id: bigint): number {
-  return Number(BigInt.asIntN(32, id));
-}
-
 /** The hash of up to 64 characters, taken from all over the key. */
 export function hashOfKey(key: Key): number {
   const step = (key.length >>> 6) + 1;

@@ -15,7 +15,7 @@ const MIB = 1024 * 1024;
 const PROCESS_BYTES = 256 * MIB;
 /** Where there is hardly more memory than that. */
 const FRACTION_MIN = 1 / 8;
-/** The part of V8's heap that leases and very long keys may fill. As much must stay free for garbage collection. */
+/** The part of V8's heap that very long keys may fill. As much must stay free for garbage collection. */
 const HEAP_FRACTION = 1 / 2;
 
 /** `quotaBytes` as it is given: 0 for what fits, less for no limit. */

@@ -84,8 +84,11 @@ export function encodeLeaseKeepAlive(id: bigint): Bytes {
   return encodeLeaseRevoke({ kind: 'leaseRevoke', id });
 }
 
-/** etcdserverpb.LeaseKeepAliveResponse { header = 1, ID = 2, TTL = 3 }. Seconds; 0 for a lease that does not exist. */
-export function encodeLeaseKeepAliveResponse(header: ResponseHeader, id: bigint, ttl: number): Bytes {
+/**
+ * etcdserverpb.LeaseGrantResponse and LeaseKeepAliveResponse { header = 1, ID = 2, TTL = 3 }. Seconds; 0 for a lease that
+ * does not exist.
+ */
+export function encodeLeaseResponse(header: ResponseHeader, id: bigint, ttl: number): Bytes {
   const writer = new ProtoWriter();
   writer.numberField(3, ttl);
   writer.bigintField(2, id);

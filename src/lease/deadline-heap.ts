@@ -1,84 +1,82 @@
 /**
- * Deadlines, the earliest first: a binary heap in which each deadline knows its place, so that it can be moved and
- * removed.
+ * Deadlines of numbered items, the earliest first: a binary heap that knows the place of each item, so that its
+ * deadline can be moved and removed.
  *
- *              1                 array   1 4 2 9 5
+ *              1                 places  1 4 2 9 5
  *          4       2             the children of i are 2i+1 and 2i+2
  *        9   5
  *
  * A renewed lease moves down its branch, and a revoked one leaves the heap.
  */
 
-import { present } from '../base/index.ts';
+import { Rows } from './rows.ts';
 
-/** `place` is negative while the deadline is in no heap. Only the heap changes it. */
-export interface Deadline {
-  at: number;
-  place: number;
-}
+// The columns of a place.
+const AT = 0;
+const ITEM = 1;
 
-export class DeadlineHeap<T extends Deadline> {
-  readonly #heap: T[] = [];
+export class DeadlineHeap {
+  readonly #heap = new Rows(2);
+  /** For each item its place plus one; 0 if it has no deadline. */
+  readonly #places = new Rows(1);
+  #size = 0;
 
   get size(): number {
-    return this.#heap.length;
+    return this.#size;
   }
 
-  /** The earliest; undefined if there is none. */
-  get first(): T | undefined {
-    return this.#heap[0];
+  /** The earliest deadline; infinite if there is none. */
+  get firstAt(): number {
+    return this.#size === 0 ? Number.POSITIVE_INFINITY : this.#heap.get(0, AT);
   }
 
-  /** Adds a deadline, or moves it if it is there. */
-  set(deadline: T, at: number): void {
-    deadline.at = at;
-    if (deadline.place < 0) {
-      deadline.place = this.#heap.length;
-      this.#heap.push(deadline);
+  /** The item with the earliest deadline. There must be one. */
+  get first(): number {
+    return this.#heap.get(0, ITEM);
+  }
+
+  /** Adds a deadline, or moves it if it is there. Items are numbered from 0 on, with few gaps. */
+  set(item: number, at: number): void {
+    this.#places.reach(item);
+    let place = this.#places.get(item, 0) - 1;
+    if (place < 0) {
+      place = this.#size++;
+      this.#heap.reach(place);
     }
-    this.#rise(deadline);
-    this.#sink(deadline);
+    this.#settle(place, item, at);
   }
 
   /** Removes a deadline if it is there. */
-  delete(deadline: T): void {
-    const { place } = deadline;
+  delete(item: number): void {
+    const place = item < this.#places.length ? this.#places.get(item, 0) - 1 : -1;
     if (place < 0) return;
-    deadline.place = -1;
-    const last = present(this.#heap.pop(), 'the last of a heap that is not empty');
-    if (last === deadline) return;
-    this.#put(last, place);
-    this.#rise(last);
-    this.#sink(last);
+    this.#places.set(item, 0, 0);
+    const last = --this.#size;
+    if (last !== place) this.#settle(place, this.#heap.get(last, ITEM), this.#heap.get(last, AT));
   }
 
-  #rise(deadline: T): void {
-    while (deadline.place > 0) {
-      const parent = present(this.#heap[(deadline.place - 1) >> 1], 'a parent');
-      if (parent.at <= deadline.at) return;
-      this.#swap(parent, deadline);
+  /** Puts a deadline where it belongs, above or below this empty place. */
+  #settle(empty: number, item: number, at: number): void {
+    const heap = this.#heap;
+    let place = empty;
+    while (place > 0 && heap.get((place - 1) >> 1, AT) > at) place = this.#move((place - 1) >> 1, place);
+    for (let left = 2 * place + 1; left < this.#size; left = 2 * place + 1) {
+      const child = left + 1 < this.#size && heap.get(left + 1, AT) < heap.get(left, AT) ? left + 1 : left;
+      if (heap.get(child, AT) >= at) break;
+      place = this.#move(child, place);
     }
+    this.#put(place, item, at);
   }
 
-  #sink(deadline: T): void {
-    for (;;) {
-      const left = this.#heap[2 * deadline.place + 1];
-      const right = this.#heap[2 * deadline.place + 2];
-      const child = right !== undefined && left !== undefined && right.at < left.at ? right : left;
-      if (child === undefined || child.at >= deadline.at) return;
-      this.#swap(deadline, child);
-    }
+  /** Returns the place that has become empty. */
+  #move(from: number, to: number): number {
+    this.#put(to, this.#heap.get(from, ITEM), this.#heap.get(from, AT));
+    return from;
   }
 
-  /** `upper` is the parent of `lower`. */
-  #swap(upper: T, lower: T): void {
-    const { place } = upper;
-    this.#put(upper, lower.place);
-    this.#put(lower, place);
-  }
-
-  #put(deadline: T, place: number): void {
-    this.#heap[place] = deadline;
-    deadline.place = place;
+  #put(place: number, item: number, at: number): void {
+    this.#heap.set(place, AT, at);
+    this.#heap.set(place, ITEM, item);
+    this.#places.set(item, 0, place + 1);
   }
 }

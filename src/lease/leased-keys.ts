@@ -7,16 +7,10 @@
 
 import { KEY_INFINITY, type Key, type KeysInOrder, prefixEnd } from '../base/index.ts';
 import { IS_ALIVE, PageKey, PageTree } from '../tree/index.ts';
+import { ID_BYTES, ID_WORDS, idAt, keyOfId, pageKeyOf, setIdAt } from './id-bytes.ts';
 import { KeysReading } from './keys-reading.ts';
 
-const ID_WORDS = 2;
-const ID_BYTES = 8;
 const RUN_KEYS_MAX = 512;
-
-/** One id in three forms. */
-const ID = new BigInt64Array(1);
-const ID_AS_WORDS = new Uint32Array(ID.buffer);
-const ID_AS_BYTES = new Uint8Array(ID.buffer);
 
 export class LeasedKeys {
   readonly #byKey = new PageTree(ID_WORDS, () => IS_ALIVE);
@@ -47,10 +41,8 @@ export class LeasedKeys {
     if (isNew) this.#byKey.changed(0, IS_ALIVE, 0);
     else if (idAt(words, at) === id) return;
     else this.#leave(key, idAt(words, at));
-    ID[0] = id;
-    words[at] = ID_AS_WORDS[0] as number;
-    words[at + 1] = ID_AS_WORDS[1] as number;
-    this.#byLease.add(this.#entryOf(id, key));
+    setIdAt(words, at, id);
+    this.#byLease.add(pageKeyOf(this.#entry, id, key));
     this.#byLease.changed(0, IS_ALIVE, 0);
     this.#tell(id, key, false);
   }
@@ -69,15 +61,15 @@ export class LeasedKeys {
   }
 
   count(id: bigint): number {
-    const prefix = prefixOf(id);
-    return this.#byLease.count(prefix, prefixEnd(prefix), 0, Number.POSITIVE_INFINITY, () => true).count;
+    const prefix = keyOfId(id);
+    return this.#byLease.countAll(prefix, prefixEnd(prefix));
   }
 
   /** Up to `max` keys of a lease, from `from` on. */
   some(id: bigint, from: Key, max: number): Key[] {
     const keys: Key[] = [];
     if (from >= KEY_INFINITY) return keys;
-    const prefix = prefixOf(id);
+    const prefix = keyOfId(id);
     this.#byLease.visit(prefix + from, prefixEnd(prefix), (place) => {
       place.readKey(this.#entry);
       return keys.push(this.#entry.toKey(ID_BYTES)) < max;
@@ -113,20 +105,13 @@ export class LeasedKeys {
   }
 
   #leave(key: Key, id: bigint): void {
-    if (this.#byLease.find(this.#entryOf(id, key))) this.#byLease.removeFound();
+    if (this.#byLease.find(pageKeyOf(this.#entry, id, key))) this.#byLease.removeFound();
     this.#tell(id, key, true);
   }
 
   #tell(id: bigint, key: Key, wasAttached: boolean): void {
     if (this.#readings.size === 0) return;
     for (const reading of this.#readings) if (reading.id === id) reading.changed(key, wasAttached);
-  }
-
-  #entryOf(id: bigint, key: Key): PageKey {
-    ID[0] = id;
-    for (let i = 0; i < ID_BYTES; i++) this.#entry.bytes[i] = idByte(i);
-    this.#entry.set(key, ID_BYTES);
-    return this.#entry;
   }
 }
 
@@ -154,21 +139,4 @@ class KeysOfLease implements KeysInOrder {
   runs(): Iterable<readonly Key[]> {
     return this.#keys.runs(this.#id);
   }
-}
-
-function idAt(words: Uint32Array, at: number): bigint {
-  ID_AS_WORDS[0] = words[at] as number;
-  ID_AS_WORDS[1] = words[at + 1] as number;
-  return ID[0] as bigint;
-}
-
-/** Byte `i` of ID, from the highest on a little-endian machine. So consecutive ids are neighbours in the tree. */
-function idByte(i: number): number {
-  return ID_AS_BYTES[ID_BYTES - 1 - i] as number;
-}
-
-/** What all entries of the lease begin with. */
-function prefixOf(id: bigint): Key {
-  ID[0] = id;
-  return String.fromCharCode(idByte(0), idByte(1), idByte(2), idByte(3), idByte(4), idByte(5), idByte(6), idByte(7));
 }

@@ -12,11 +12,13 @@
  * in the log.
  */
 
-import { assert, hashOfId, type Key, type KeysInOrder, RequestError, SplitMap } from '../base/index.ts';
-import { Grants } from './grants.ts';
+import { assert, type Key, type KeysInOrder, RequestError } from '../base/index.ts';
+import { LeaseRows } from './lease-rows.ts';
 import { LeasedKeys } from './leased-keys.ts';
 import { LEASE_TTL_SECONDS_MAX } from './limits.ts';
+import { NO_ROW, RowIndex } from './row-index.ts';
 
+/** A lease as it was when it was looked up. */
 export interface Lease {
   /** An int64, and not 0. */
   readonly id: bigint;
@@ -31,53 +33,61 @@ export interface Lease {
   readonly grantedAt: number;
 }
 
-interface LeaseRecord extends Lease {
-  remainingTtl: number;
-  /** Its place in the order of grants. */
-  readonly grant: number;
-}
+// The columns of a lease. GRANT is its place in the order of grants.
+const TTL = 0;
+const REMAINING_TTL = 1;
+const GRANTED_AT = 2;
+const GRANT = 3;
+const COLUMNS = 4;
 
-/** A lease, and its deadlines if this member leads. */
-const LEASE_HEAP_BYTES = 400;
+/** The memory that the leader needs for the deadlines of a lease. Any member may come to lead. */
+const DEADLINES_BYTES = 100;
 
 /** No lease. */
 export const NO_LEASE = 0n;
 
 export class Leases {
-  readonly #leases = new SplitMap<bigint, LeaseRecord>(hashOfId);
-  readonly #grants = new Grants<LeaseRecord>();
+  readonly #rows = new LeaseRows(COLUMNS);
+  readonly #byGrant = new RowIndex();
+  #grants = 0;
   readonly #keys = new LeasedKeys();
 
   get size(): number {
-    return this.#leases.size;
+    return this.#rows.size;
   }
 
   /** The memory of leases and their keys, about. */
   get bytes(): number {
-    return this.#leases.size * LEASE_HEAP_BYTES + this.#keys.bytes;
+    return this.#rows.bytes + this.#byGrant.bytes + this.size * DEADLINES_BYTES + this.#keys.bytes;
   }
 
   /** The part of `bytes` that is in V8's heap. */
   get heapBytes(): number {
-    return this.#leases.size * LEASE_HEAP_BYTES + this.#keys.heapBytes;
+    return this.#keys.heapBytes;
   }
 
   exists(id: bigint): boolean {
-    return this.#leases.has(id);
+    return this.#rows.find(id) !== NO_ROW;
   }
 
   get(id: bigint): Lease | undefined {
-    return this.#leases.get(id);
+    const row = this.#rows.find(id);
+    return row === NO_ROW ? undefined : this.#leaseAt(row, id);
   }
 
   /** In the order of their grants. Leases may come and go during the loop. */
   all(): IterableIterator<Lease> {
-    return this.#grants.after(0);
+    return this.after(0);
   }
 
   /** The same without the first few. */
-  after(few: number): IterableIterator<Lease> {
-    return this.#grants.after(few);
+  *after(few: number): IterableIterator<Lease> {
+    for (let grant = this.#grantAfter(few); ; ) {
+      const row = this.#byGrant.firstFrom(BigInt(grant));
+      if (row === NO_ROW) return;
+      grant = this.#rows.get(row, GRANT) + 1;
+      yield this.#leaseAt(row, this.#rows.idOf(row));
+    }
   }
 
   /** The keys of a lease: a view that changes with them. */
@@ -93,33 +103,37 @@ export class Leases {
   grant(id: bigint, ttl: number, grantedAt = 0): Lease {
     if (id === NO_LEASE) throw new RequestError('leaseNotFound');
     if (ttl > LEASE_TTL_SECONDS_MAX) throw new RequestError('leaseTtlTooLarge');
-    if (this.#leases.has(id)) throw new RequestError('leaseExists');
+    if (this.exists(id)) throw new RequestError('leaseExists');
     return this.restore({ id, ttl, remainingTtl: 0, grantedAt });
   }
 
   /** Adds a lease that was read from disk. */
-  restore({ id, ttl, remainingTtl, grantedAt }: Lease): Lease {
-    const lease: LeaseRecord = { id, ttl, remainingTtl, grantedAt, grant: this.#grants.next };
-    this.#leases.set(id, lease);
-    this.#grants.add(lease);
+  restore(lease: Lease): Lease {
+    const rows = this.#rows;
+    const row = rows.add(lease.id);
+    rows.set(row, TTL, lease.ttl);
+    rows.set(row, REMAINING_TTL, lease.remainingTtl);
+    rows.set(row, GRANTED_AT, lease.grantedAt);
+    rows.set(row, GRANT, this.#grants);
+    this.#byGrant.add(BigInt(this.#grants++), row);
     return lease;
   }
 
   /** Throws RequestError leaseNotFound. Its keys must have been deleted. */
   remove(id: bigint): void {
-    const lease = this.#leases.get(id);
-    if (lease === undefined) throw new RequestError('leaseNotFound');
+    const row = this.#rows.delete(id);
+    if (row === NO_ROW) throw new RequestError('leaseNotFound');
+    this.#byGrant.delete(BigInt(this.#rows.get(row, GRANT)));
     for (const key of this.keysOf(id).all()) this.#keys.detach(key);
-    this.#leases.delete(id);
-    this.#grants.delete(lease);
   }
 
   /** Sets the seconds that are left of a lease; 0 stands for the whole TTL. Returns undefined if the lease is gone. */
   checkpoint(id: bigint, remainingTtl: number): Lease | undefined {
-    const lease = this.#leases.get(id);
-    if (lease === undefined) return undefined;
-    lease.remainingTtl = remainingTtl > 0 && remainingTtl < lease.ttl ? remainingTtl : 0;
-    return lease;
+    const row = this.#rows.find(id);
+    if (row === NO_ROW) return undefined;
+    const isPart = remainingTtl > 0 && remainingTtl < this.#rows.get(row, TTL);
+    this.#rows.set(row, REMAINING_TTL, isPart ? remainingTtl : 0);
+    return this.#leaseAt(row, id);
   }
 
   /** The keys that are attached to a lease. Keys may come and go during the loop. */
@@ -135,11 +149,32 @@ export class Leases {
       this.detach(key);
       return;
     }
-    assert(this.#leases.has(id), `missing: lease ${id} of a key`);
+    assert(this.exists(id), `missing: lease ${id} of a key`);
     this.#keys.attach(key, id);
   }
 
   detach(key: Key): void {
     this.#keys.detach(key);
+  }
+
+  #leaseAt(row: number, id: bigint): Lease {
+    const rows = this.#rows;
+    return {
+      id,
+      ttl: rows.get(row, TTL),
+      remainingTtl: rows.get(row, REMAINING_TTL),
+      grantedAt: rows.get(row, GRANTED_AT),
+    };
+  }
+
+  /** The first place in the order of grants that has so many leases before it. */
+  #grantAfter(few: number): number {
+    let low = 0;
+    for (let high = few === 0 ? 0 : this.#grants; low < high; ) {
+      const middle = Math.floor((low + high) / 2);
+      if (this.#byGrant.countBelow(BigInt(middle)) < few) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }

@@ -21,38 +21,21 @@
  * too many for their second end in a later one.
  */
 
-import { hashOfId, SplitMap } from '../base/index.ts';
-import { type Deadline, DeadlineHeap } from './deadline-heap.ts';
+import { DeadlineHeap } from './deadline-heap.ts';
+import { LeaseRows } from './lease-rows.ts';
 import { LeaseTime } from './lease-time.ts';
 import type { Lease, Leases } from './leases.ts';
 import { CHECKPOINT_INTERVAL_MS, EXPIRY_RETRY_MS, LEASE_ENDS_PER_SECOND_MAX } from './limits.ts';
+import { NO_ROW } from './row-index.ts';
 
-/** When a lease ends, and when its next checkpoint is due. */
-class Timed implements Deadline {
-  readonly lease: Lease;
-  at = 0;
-  place = -1;
-  readonly checkpoint: CheckpointDeadline = new CheckpointDeadline(this);
-  /** The log may have a checkpoint of it, applied or not. */
-  isWritten: boolean;
-  /** The log may have its revocation, committed or not, so the lease cannot be renewed. */
-  isEnding = false;
-
-  constructor(lease: Lease) {
-    this.lease = lease;
-    this.isWritten = lease.remainingTtl > 0;
-  }
-}
-
-class CheckpointDeadline implements Deadline {
-  readonly timed: Timed;
-  at = 0;
-  place = -1;
-
-  constructor(timed: Timed) {
-    this.timed = timed;
-  }
-}
+// The columns of a lease whose time runs.
+const ENDS_AT = 0;
+const GRANTED_AT = 1;
+/** 1: the log may have a checkpoint of it, applied or not. */
+const IS_WRITTEN = 2;
+/** 1: the log may have its revocation, committed or not, so the lease cannot be renewed. */
+const IS_ENDING = 3;
+const COLUMNS = 4;
 
 /** The whole seconds left of a lease. */
 export interface Checkpoint {
@@ -68,8 +51,6 @@ export interface Checkpoint {
  */
 export type Renewal = { readonly kind: 'renewed'; readonly ttl: number } | { readonly kind: 'unknown' | 'written' };
 
-const NEVER = { at: Number.POSITIVE_INFINITY };
-
 const UNKNOWN: Renewal = { kind: 'unknown' };
 const WRITTEN: Renewal = { kind: 'written' };
 
@@ -77,9 +58,10 @@ export class Lessor {
   readonly #leases: Leases;
   readonly #time: LeaseTime;
   readonly #extensionMs: number;
-  readonly #timed = new SplitMap<bigint, Timed>(hashOfId);
-  readonly #ends = new DeadlineHeap<Timed>();
-  readonly #checkpoints = new DeadlineHeap<CheckpointDeadline>();
+  readonly #timed = new LeaseRows(COLUMNS);
+  /** The deadlines of these rows. */
+  readonly #ends = new DeadlineHeap();
+  readonly #checkpoints = new DeadlineHeap();
   /** Leases that were there at the promotion and have no end yet. */
   #promoting: Iterator<Lease> | undefined;
   readonly #spread = new Spread(LEASE_ENDS_PER_SECOND_MAX);
@@ -98,7 +80,7 @@ export class Lessor {
     for (let count = 0; this.#promoting !== undefined && count < leasesMax; count++) {
       const { value: lease, done } = this.#promoting.next();
       if (done === true) this.#promoting = undefined;
-      else if (!this.#timed.has(lease.id))
+      else if (this.#timed.find(lease.id) === NO_ROW)
         this.#begin(lease, this.#spread.place(now + this.#extensionMs + leftMs(lease)), now);
     }
     return this.#promoting === undefined;
@@ -114,38 +96,35 @@ export class Lessor {
 
   /** A revocation was applied. */
   revoked(id: bigint): void {
-    const timed = this.#timed.get(id);
-    if (timed === undefined) return;
-    this.#ends.delete(timed);
-    this.#checkpoints.delete(timed.checkpoint);
-    this.#timed.delete(id);
+    const row = this.#timed.delete(id);
+    if (row !== NO_ROW) this.#clearDeadlines(row);
   }
 
   /** Starts the lease's TTL again. Only for a member that was the leader after the renewal was asked for. */
   renew(id: bigint, nowMs: number): Renewal {
     const now = this.#time.at(nowMs);
     const lease = this.#leases.get(id);
-    const timed = this.#timed.get(id);
-    if (lease === undefined || (timed !== undefined && isOver(timed, now))) return UNKNOWN;
-    if (lease.remainingTtl > 0 || timed?.isWritten === true) {
+    const row = this.#timed.find(id);
+    const isTimed = row !== NO_ROW;
+    if (lease === undefined || (isTimed && this.#isOver(row, now))) return UNKNOWN;
+    if (lease.remainingTtl > 0 || (isTimed && this.#timed.get(row, IS_WRITTEN) === 1)) {
       // No checkpoint is made until this one has been taken back.
-      if (timed !== undefined) this.#checkpointLater(timed, now);
+      if (isTimed) this.#checkpointLater(row, now);
       return WRITTEN;
     }
     const at = now + lease.ttl * 1000;
-    if (timed === undefined) this.#begin(lease, at, now);
-    else {
+    if (isTimed) {
       // The lease may end later than that, for instance after a promotion.
-      this.#ends.set(timed, Math.max(timed.at, at));
-      this.#checkpointLater(timed, now);
-    }
+      this.#setEnd(row, Math.max(this.#timed.get(row, ENDS_AT), at));
+      this.#checkpointLater(row, now);
+    } else this.#begin(lease, at, now);
     return { kind: 'renewed', ttl: lease.ttl };
   }
 
   /** An applied entry has taken back the checkpoint of the lease, so it can be renewed. */
   takenBack(id: bigint): void {
-    const timed = this.#timed.get(id);
-    if (timed !== undefined) timed.isWritten = false;
+    const row = this.#timed.find(id);
+    if (row !== NO_ROW) this.#timed.set(row, IS_WRITTEN, 0);
   }
 
   /** Milliseconds left of a lease: 0 if it has ended and waits for its revocation, undefined if it does not exist. */
@@ -153,8 +132,9 @@ export class Lessor {
     const now = this.#time.at(nowMs);
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
-    const timed = this.#timed.get(id);
-    return timed === undefined ? leftMs(lease) : isOver(timed, now) ? 0 : timed.at - now;
+    const row = this.#timed.find(id);
+    if (row === NO_ROW) return leftMs(lease);
+    return this.#isOver(row, now) ? 0 : this.#timed.get(row, ENDS_AT) - now;
   }
 
   /**
@@ -164,12 +144,10 @@ export class Lessor {
   takeExpired(nowMs: number, leasesMax: number): readonly bigint[] {
     const now = this.#time.at(nowMs);
     const ids: bigint[] = [];
-    while (ids.length < leasesMax) {
-      const { first } = this.#ends;
-      if (first === undefined || first.at > now) break;
-      this.#ends.delete(first);
-      this.#checkpoints.delete(first.checkpoint);
-      ids.push(first.lease.id);
+    while (ids.length < leasesMax && this.#ends.firstAt <= now) {
+      const row = this.#ends.first;
+      this.#clearDeadlines(row);
+      ids.push(this.#timed.idOf(row));
     }
     return ids;
   }
@@ -177,9 +155,7 @@ export class Lessor {
   /** Milliseconds until a lease expires or a checkpoint is due, as far as is known. Infinite if there is neither. */
   untilDueMs(nowMs: number): number {
     const now = this.#time.at(nowMs);
-    const { first: end = NEVER } = this.#ends;
-    const { first: checkpoint = NEVER } = this.#checkpoints;
-    return Math.max(0, Math.min(end.at, checkpoint.at) - now);
+    return Math.max(0, Math.min(this.#ends.firstAt, this.#checkpoints.firstAt) - now);
   }
 
   /**
@@ -187,47 +163,58 @@ export class Lessor {
    * revocation may be in the log and could still be committed, so the lease cannot be renewed meanwhile.
    */
   retry(id: bigint, nowMs: number, mayBeLogged: boolean): void {
-    const timed = this.#timed.get(id);
-    if (timed === undefined) return;
-    if (mayBeLogged) timed.isEnding = true;
-    this.#ends.set(timed, this.#time.at(nowMs) + EXPIRY_RETRY_MS);
+    const row = this.#timed.find(id);
+    if (row === NO_ROW) return;
+    if (mayBeLogged) this.#timed.set(row, IS_ENDING, 1);
+    this.#setEnd(row, this.#time.at(nowMs) + EXPIRY_RETRY_MS);
   }
 
   /** The checkpoints that are due, in whole seconds, rounded up. Each lease is due again after an interval. */
   takeCheckpoints(nowMs: number, leasesMax: number): readonly Checkpoint[] {
     const now = this.#time.at(nowMs);
+    const timed = this.#timed;
     const due: Checkpoint[] = [];
-    while (due.length < leasesMax) {
-      const { first } = this.#checkpoints;
-      if (first === undefined || first.at > now) break;
-      const { timed } = first;
-      this.#checkpointLater(timed, now);
-      if (timed.at <= now) continue;
-      timed.isWritten = true;
-      const { id, grantedAt } = timed.lease;
-      due.push({ id, grantedAt, remainingTtl: Math.ceil((timed.at - now) / 1000) });
+    while (due.length < leasesMax && this.#checkpoints.firstAt <= now) {
+      const row = this.#checkpoints.first;
+      this.#checkpointLater(row, now);
+      const remainingTtl = Math.ceil((timed.get(row, ENDS_AT) - now) / 1000);
+      if (remainingTtl <= 0) continue;
+      timed.set(row, IS_WRITTEN, 1);
+      due.push({ id: timed.idOf(row), grantedAt: timed.get(row, GRANTED_AT), remainingTtl });
     }
     return due;
   }
 
   #begin(lease: Lease, at: number, now: number): void {
-    const timed = new Timed(lease);
-    this.#timed.set(lease.id, timed);
-    this.#ends.set(timed, at);
-    this.#checkpointLater(timed, now);
+    const row = this.#timed.add(lease.id);
+    this.#timed.set(row, GRANTED_AT, lease.grantedAt);
+    this.#timed.set(row, IS_WRITTEN, lease.remainingTtl > 0 ? 1 : 0);
+    this.#timed.set(row, IS_ENDING, 0);
+    this.#setEnd(row, at);
+    this.#checkpointLater(row, now);
+  }
+
+  #setEnd(row: number, at: number): void {
+    this.#timed.set(row, ENDS_AT, at);
+    this.#ends.set(row, at);
   }
 
   /** A lease that ends before the next checkpoint needs none. */
-  #checkpointLater(timed: Timed, now: number): void {
+  #checkpointLater(row: number, now: number): void {
     const at = now + CHECKPOINT_INTERVAL_MS;
-    if (timed.at > at) this.#checkpoints.set(timed.checkpoint, at);
-    else this.#checkpoints.delete(timed.checkpoint);
+    if (this.#timed.get(row, ENDS_AT) > at) this.#checkpoints.set(row, at);
+    else this.#checkpoints.delete(row);
   }
-}
 
-/** Whether it is at its end, or beyond. */
-function isOver({ at, isEnding }: Timed, now: number): boolean {
-  return isEnding || at <= now;
+  #clearDeadlines(row: number): void {
+    this.#ends.delete(row);
+    this.#checkpoints.delete(row);
+  }
+
+  /** Whether the lease is at its end, or beyond. */
+  #isOver(row: number, now: number): boolean {
+    return this.#timed.get(row, IS_ENDING) === 1 || this.#timed.get(row, ENDS_AT) <= now;
+  }
 }
 
 function leftMs({ ttl, remainingTtl }: Lease): number {

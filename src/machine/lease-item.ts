@@ -16,18 +16,20 @@ const LEASE_BYTES = 24;
 /** Builds before format 1 did not store the entry that granted the lease. */
 const LEASE_BYTES_BEFORE = 16;
 
+/** The lease that is being encoded. A view of a new array would make V8 allocate memory outside of its heap. */
+const NUMBERS = new DataView(new ArrayBuffer(LEASE_BYTES));
+const NUMBERS_AS_BYTES = new Uint8Array(NUMBERS.buffer);
+
 /** The id, as etcd's tools print it but of equal length. */
 export function leaseName(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16).padStart(NAME_DIGITS, '0');
 }
 
 export function encodeLease({ ttl, remainingTtl, grantedAt }: Lease): Bytes {
-  const bytes = new Uint8Array(LEASE_BYTES);
-  const view = new DataView(bytes.buffer);
-  view.setFloat64(0, ttl);
-  view.setFloat64(8, remainingTtl);
-  view.setFloat64(16, grantedAt);
-  return bytes;
+  NUMBERS.setFloat64(0, ttl);
+  NUMBERS.setFloat64(8, remainingTtl);
+  NUMBERS.setFloat64(16, grantedAt);
+  return NUMBERS_AS_BYTES.slice();
 }
 
 export function decodeLease(name: string, bytes: Bytes): Lease {

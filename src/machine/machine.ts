@@ -12,7 +12,7 @@
  */
 
 import { type Author, AuthStore, isAuthRequest, NOBODY } from '../auth/index.ts';
-import { type Bytes, type ErrorCode, RequestError, unreachable } from '../base/index.ts';
+import { type Bytes, type ErrorCode, present, RequestError, unreachable } from '../base/index.ts';
 import type { Checkpoint, Lease, Leases } from '../lease/index.ts';
 import {
   type CompactionJob,
@@ -245,8 +245,7 @@ export class Machine {
   #checkpointLease({ id, remainingTtl, grantedAt }: Checkpoint): void {
     const lease = this.leases.get(id);
     if (lease === undefined || isAnother(lease, grantedAt)) return;
-    this.leases.checkpoint(id, remainingTtl);
-    this.#putLease(lease);
+    this.#putLease(present(this.leases.checkpoint(id, remainingTtl), 'a lease that was just found'));
   }
 
   /** Deletes the lease's keys in order, all in one revision. A lease without keys makes no revision. */

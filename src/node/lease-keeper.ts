@@ -257,12 +257,13 @@ export class LeaseKeeper {
   async #expire(id: bigint, term: number, lessor: Lessor): Promise<void> {
     this.#expiriesPending++;
     // A new lease with the same id may exist when this is applied.
-    const lease = this.#options.leases().get(id);
+    const grantedAt = (): number | undefined => this.#options.leases().get(id)?.grantedAt;
+    const meant = grantedAt();
     const retry = (mayBeLogged: boolean): void => {
-      if (this.#options.leases().get(id) === lease) lessor.retry(id, this.#options.clock.now(), mayBeLogged);
+      if (grantedAt() === meant) lessor.retry(id, this.#options.clock.now(), mayBeLogged);
     };
     try {
-      const request = encodeLeaseRevoke({ kind: 'leaseRevoke', id, grantedAt: lease?.grantedAt || BEFORE_ALL_GRANTS });
+      const request = encodeLeaseRevoke({ kind: 'leaseRevoke', id, grantedAt: meant || BEFORE_ALL_GRANTS });
       const outcome = await this.#options.proposer.proposeAsLeader(term, {
         kind: 'leaseRevoke',
         request,

@@ -20,7 +20,7 @@ import { costOf, mayAddData } from './proposal-cost.ts';
 export interface MemoryLimits {
   /** For all of the data. 0: no limit. */
   readonly bytesMax: number;
-  /** For the part of it that is in V8's heap: leases with their keys, and what keys have beyond 256 bytes. */
+  /** For the part of it that is in V8's heap: what keys have beyond 256 bytes. */
   readonly heapBytesMax: number;
 }
 

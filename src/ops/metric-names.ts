@@ -73,7 +73,10 @@ export const LIVE: Readonly<Record<keyof Live, Reading>> = {
   quotaBytes: gauge('etcd_server_quota_backend_bytes', 'Size at which the store takes no more writes.'),
   memoryBytes: gauge('watchraft_data_memory_bytes', 'Memory that keys, revisions and leases take.'),
   memoryQuotaBytes: gauge('watchraft_data_memory_quota_bytes', 'Memory for these at which writes are refused.'),
-  dataHeapBytes: gauge('watchraft_data_heap_bytes', "Of it, what is in Node's heap: leases and very long keys."),
+  dataHeapBytes: gauge(
+    'watchraft_data_heap_bytes',
+    "The part of it that is in Node's heap: the ends of very long keys.",
+  ),
   dataHeapQuotaBytes: gauge(
     'watchraft_data_heap_quota_bytes',
     'What of the heap these may take before writes are refused.',

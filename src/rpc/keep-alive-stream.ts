@@ -9,7 +9,7 @@
  */
 
 import { type Bytes, type Clock, RequestError, Status } from '../base/index.ts';
-import { decodeLeaseKeepAlive, encodeLeaseKeepAliveResponse, ProtocolError } from '../codec/index.ts';
+import { decodeLeaseKeepAlive, encodeLeaseResponse, ProtocolError } from '../codec/index.ts';
 import { type Member, nextTurn, Slices } from '../node/index.ts';
 import type { CallContext, CallStatus, DuplexStream } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
@@ -106,7 +106,7 @@ export class KeepAliveStream {
     const slices = new Slices(this.#clock);
     for (const [i, id] of ids.entries()) {
       if (this.#isOver) return;
-      const answer = encodeLeaseKeepAliveResponse(header, id, ttls[i] ?? 0);
+      const answer = encodeLeaseResponse(header, id, ttls[i] ?? 0);
       if (!this.#stream.write(answer)) await new Promise<void>((resolve) => (this.#writable = resolve));
       if (slices.isOver) await slices.next();
     }

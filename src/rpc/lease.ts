@@ -4,13 +4,20 @@
  */
 
 import { type Bytes, bytesOf, type Key } from '../base/index.ts';
-import { decodeLeaseGrant, decodeLeaseRevoke, ProtoWriter, writeHeader } from '../codec/index.ts';
+import {
+  decodeLeaseGrant,
+  decodeLeaseRevoke,
+  encodeHeader,
+  encodeLeaseResponse,
+  ProtoWriter,
+  writeHeader,
+} from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import type { CallContext, Message, Method } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import { gatherInSlices, inSlices } from './in-slices.ts';
 import { type KeepAliveOptions, KeepAliveStream } from './keep-alive-stream.ts';
-import { decodeMessage, encodeMessage, headerFields, int64Of } from './message.ts';
+import { decodeMessage, int64Of } from './message.ts';
 
 /** The other calls need what keepalives need. */
 export type LeaseOptions = KeepAliveOptions;
@@ -38,12 +45,12 @@ export function leaseMethods(options: LeaseOptions): readonly (readonly [string,
 async function leaseGrant({ callers, member }: LeaseOptions, request: Bytes, call: CallContext): Promise<Message> {
   const asked = decodeLeaseGrant(request);
   const { id, ttl, revision } = await member.leases.grant(asked.id, asked.ttl, callers.of(call), call);
-  return encodeMessage(pb.LeaseGrantResponse, { header: headerFields(headerOf(member, revision)), ID: id, TTL: ttl });
+  return encodeLeaseResponse(headerOf(member, revision), id, ttl);
 }
 
 async function leaseRevoke({ callers, member }: LeaseOptions, request: Bytes, call: CallContext): Promise<Message> {
   const revision = await member.leases.revoke(decodeLeaseRevoke(request).id, callers.of(call), call);
-  return encodeMessage(pb.LeaseRevokeResponse, { header: headerFields(headerOf(member, revision)) });
+  return encodeHeader(headerOf(member, revision));
 }
 
 /**

@@ -34,5 +34,5 @@ export function status(member: Member): Message {
 function memoryError({ bytes, quotaBytes, heapBytes, heapQuotaBytes }: MemoryStatus): string {
   return bytes >= quotaBytes
     ? `keys and revisions take ${bytes} bytes of memory, --quota-memory-bytes is ${quotaBytes} `
-    : `leases and very long keys take ${heapBytes} bytes of Node's heap, of which they may take ${heapQuotaBytes} `;
+    : `very long keys take ${heapBytes} bytes of Node's heap, of which they may take ${heapQuotaBytes} `;
 }

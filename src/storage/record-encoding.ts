@@ -13,7 +13,7 @@
  * of records and the sum of their keys' hashes. A record that is lost, or that reappears, changes both.
  */
 
-import { assert, type Bytes, copyBytes, EMPTY_BYTES } from '../base/index.ts';
+import { assert, type Bytes, copyBytes, EMPTY_BYTES, Slab } from '../base/index.ts';
 import { quickCrc32c } from '../codec/index.ts';
 import type { ScannedRecord, StoreMark } from '../mvcc/index.ts';
 import type { Applied } from './backend.ts';
@@ -101,10 +101,12 @@ export function decodeRecord(key: string, value: Bytes): ScannedRecord | undefin
 }
 
 const CRC_BYTES = 4;
+/** Each lease has such a value. A batch keeps their memory until it is written. */
+const checkedValues = new Slab();
 
 /** Puts a CRC before the bytes. It covers `key` as well. */
 export function encodeChecked(key: string, bytes: Bytes): Bytes {
-  const value = new Uint8Array(CRC_BYTES + bytes.length);
+  const value = checkedValues.cut(CRC_BYTES + bytes.length);
   writeUint32(value, 0, quickCrc32c(bytes, textHash(key)));
   value.set(bytes, CRC_BYTES);
   return value;

@@ -188,6 +188,11 @@ export class PageTree {
     return count;
   }
 
+  /** Counts the keys with from <= key < end in a tree whose keys are all alive, and have no revisions. */
+  countAll(from: Key, end: Key): number {
+    return this.count(from, end, 0, Number.POSITIVE_INFINITY, () => true).count;
+  }
+
   /**
    * Shows `visitor` the keys from `from` on in ascending order, and removes those for which it answers 'remove', until
    * it answers 'stop'. Leaves out pages in which no key has a past.

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { hashOfId, hashOfKey, SplitMap } from '../../src/base/index.ts';
+import { hashOfKey, SplitMap } from '../../src/base/index.ts';
 
 test('it agrees with a Map', () => {
   const step = fc.record({ key: fc.string({ maxLength: 2 }), value: fc.option(fc.nat(), { nil: undefined }) });
@@ -32,8 +32,6 @@ test('it agrees with a Map', () => {
 test.each([
   ['keys that differ at their end', (n: number) => hashOfKey(`/registry/events/default/pod-${n}`)],
   ['keys that differ amid', (n: number) => hashOfKey(`/services/${n}/endpoints/leader/lock`)],
-  ['ids one after the other', (n: number) => hashOfId(BigInt(n) - 5000n)],
-  ['large ids', (n: number) => hashOfId(BigInt(n) * 0x1234_5678_9abc_def1n)],
 ])('%s are spread over many maps', (_, hashOf) => {
   const counts = new Map<number, number>();
   for (let n = 0; n < 10_000; n++) {

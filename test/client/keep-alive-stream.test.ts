@@ -10,7 +10,7 @@ import type { RawStream, StreamListeners } from '../../src/client/connection.ts'
 import { ClientError } from '../../src/client/error.ts';
 import { KeepAliveStream } from '../../src/client/keep-alive.ts';
 import { KeepAlives } from '../../src/client/keep-alives.ts';
-import { decodeLeaseKeepAlive, encodeLeaseKeepAliveResponse } from '../../src/codec/index.ts';
+import { decodeLeaseKeepAlive, encodeLeaseResponse } from '../../src/codec/index.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const TTL_SECONDS = 6;
@@ -110,7 +110,7 @@ class Members {
     const now = this.#process.now();
     const come = this.#arriving.filter(({ at }) => at <= now);
     this.#arriving = this.#arriving.filter(({ at }) => at > now);
-    for (const { id, to } of come) to.onMessage(encodeLeaseKeepAliveResponse(HEADER, id, TTL_SECONDS));
+    for (const { id, to } of come) to.onMessage(encodeLeaseResponse(HEADER, id, TTL_SECONDS));
     for (const sending of this.#sending.values()) {
       sending.left = this.#sentATurn;
       send(sending);

@@ -1,7 +1,7 @@
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import { afterEach, expect, test } from 'vitest';
 import { type Client, connect } from '../../src/client/index.ts';
-import { decodeLeaseKeepAlive, encodeLeaseKeepAliveResponse } from '../../src/codec/index.ts';
+import { decodeLeaseKeepAlive, encodeLeaseResponse } from '../../src/codec/index.ts';
 
 const HEADER = { clusterId: 1n, memberId: 1n, revision: 1, term: 1 };
 const asIs = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
@@ -47,7 +47,7 @@ class Keeper {
     call.on('data', (bytes: Buffer) => {
       const id = decodeLeaseKeepAlive(bytes);
       this.asked.push(id);
-      if (this.#ttl !== undefined) call.write(encodeLeaseKeepAliveResponse(HEADER, id, this.#ttl));
+      if (this.#ttl !== undefined) call.write(encodeLeaseResponse(HEADER, id, this.#ttl));
     });
   }
 }

@@ -13,7 +13,7 @@ import {
   encodeLeaseCheckpoint,
   encodeLeaseGrant,
   encodeLeaseKeepAlive,
-  encodeLeaseKeepAliveResponse,
+  encodeLeaseResponse,
   encodeLeaseRevoke,
   encodePeerAnswer,
   encodePeerQuestion,
@@ -59,7 +59,7 @@ test('keepalives and their answers are those of etcd’s protocol', () => {
       const asked = pb.LeaseKeepAliveRequest.encode(pb.LeaseKeepAliveRequest.fromObject({ ID: `${some}` })).finish();
       expect(decodeLeaseKeepAlive(asked)).toBe(some);
       expect(decodeLeaseKeepAlive(encodeLeaseKeepAlive(some))).toBe(some);
-      const answer = pb.LeaseKeepAliveResponse.decode(encodeLeaseKeepAliveResponse(head, some, seconds));
+      const answer = pb.LeaseKeepAliveResponse.decode(encodeLeaseResponse(head, some, seconds));
       const said = pb.LeaseKeepAliveResponse.toObject(answer, { longs: String, defaults: true });
       expect(said).toEqual({
         header: {

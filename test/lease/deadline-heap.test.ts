@@ -1,35 +1,24 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Deadline, DeadlineHeap } from '../../src/lease/index.ts';
-
-class Named implements Deadline {
-  readonly name: number;
-  at = 0;
-  place = -1;
-  constructor(name: number) {
-    this.name = name;
-  }
-}
+import { DeadlineHeap } from '../../src/lease/index.ts';
 
 test('the first item is always the earliest', () => {
   const change = fc.record({ name: fc.nat(30), at: fc.option(fc.nat(50), { freq: 3, nil: undefined }) });
   fc.assert(
     fc.property(fc.array(change, { maxLength: 120 }), (changes) => {
-      const heap = new DeadlineHeap<Named>();
-      const all = Array.from({ length: 31 }, (_, name) => new Named(name));
+      const heap = new DeadlineHeap();
       const twin = new Map<number, number>();
       for (const { name, at } of changes) {
-        const deadline = all[name] as Named;
         if (at === undefined) {
-          heap.delete(deadline);
+          heap.delete(name);
           twin.delete(name);
         } else {
-          heap.set(deadline, at);
+          heap.set(name, at);
           twin.set(name, at);
         }
         expect(heap.size).toBe(twin.size);
-        expect(heap.first?.at).toBe(twin.size === 0 ? undefined : Math.min(...twin.values()));
-        if (heap.first !== undefined) expect(twin.get(heap.first.name)).toBe(heap.first.at);
+        expect(heap.firstAt).toBe(Math.min(...twin.values()));
+        if (twin.size > 0) expect(twin.get(heap.first)).toBe(heap.firstAt);
       }
     }),
     { seed: 41, numRuns: 500 },

@@ -64,3 +64,18 @@ test('all leases but the first few, in the order of their grants, whichever are 
     expect(Array.from(leases.after(few), ({ id }) => id)).toEqual(all.slice(few));
   }
 });
+
+test('a loop over all leases leaves out those that go meanwhile, and reaches those that come', () => {
+  const leases = leasesOf(9n, -3n, 5n, 1n);
+  const seen: bigint[] = [];
+  for (const { id } of leases.all()) {
+    seen.push(id);
+    if (id !== -3n) continue;
+    leases.remove(-3n);
+    leases.remove(5n);
+    // It gets the row of one that has gone.
+    leases.grant(2n, 30, 77);
+  }
+  expect(seen).toEqual([9n, -3n, 1n, 2n]);
+  expect(leases.get(2n)).toEqual({ id: 2n, ttl: 30, remainingTtl: 0, grantedAt: 77 });
+});

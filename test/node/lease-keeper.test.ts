@@ -297,7 +297,11 @@ test.each(['granted', 'imported'])(
     await Promise.all(ids.map((id) => grant(leader, id, 5)));
     for (const one of cluster.members) {
       await list(one);
-      if (origin === 'imported') for (const lease of one.node.leases.here.all()) Object.assign(lease, { grantedAt: 0 });
+      const { here } = one.node.leases;
+      for (const lease of origin === 'imported' ? Array.from(here.all()) : []) {
+        here.remove(lease.id);
+        here.restore({ ...lease, grantedAt: 0 });
+      }
     }
     for (const one of cluster.members) {
       for (const other of cluster.members) {

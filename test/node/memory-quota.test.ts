@@ -5,6 +5,7 @@ import { bytesOf } from '../../src/base/index.ts';
 import { encodeAlarm, encodeCompaction, encodeLeaseGrant, encodeLeaseRevoke } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Outcome, Proposal } from '../../src/node/index.ts';
+import type { MemoryLimits } from '../../src/node/memory-quota.ts';
 import { encodeMessage } from '../../src/rpc/message.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 
@@ -76,8 +77,8 @@ test.each([1, 3])('in a cluster of %i, one member of which has little memory', a
   expect(cluster.errors).toEqual([]);
 });
 
-test('leases have their own limit, for they are in the heap', async () => {
-  const memory = { bytesMax: 10_000_000, heapBytesMax: 50_000 };
+/** One member with these limits, and whether it takes a proposal. */
+async function limited(memory: MemoryLimits) {
   const cluster = new MemoryCluster(1, { settingsOf: () => ({ memory }) });
   await cluster.start();
   await cluster.leader();
@@ -86,21 +87,35 @@ test('leases have their own limit, for they are in the heap', async () => {
     const outcome = await cluster.settled(node.propose(proposal)).catch(() => undefined);
     return outcome?.ok === true;
   };
+  return { cluster, node, isTaken };
+}
+
+test('leases count, and take none of the heap', async () => {
+  const { cluster, node, isTaken } = await limited({ bytesMax: 150_000, heapBytesMax: 1 });
   const grant = (id: bigint): Proposal => ({
     kind: 'leaseGrant',
     request: encodeLeaseGrant({ kind: 'leaseGrant', id, ttl: 1000 }),
   });
-
   let leases = 0n;
   while (await isTaken(grant(leases + 1n))) leases++;
-  expect(leases).toBeGreaterThan(50n);
-  expect(leases).toBeLessThan(500n);
+  expect(leases).toBeGreaterThan(200n);
+  expect(leases).toBeLessThan(1000n);
+  expect(node.status().memory).toMatchObject({ heapBytes: 0, isFull: true });
+  for (let id = 1n; id <= leases / 2n; id++) {
+    expect(await isTaken({ kind: 'leaseRevoke', request: encodeLeaseRevoke({ kind: 'leaseRevoke', id }) })).toBe(true);
+  }
+  expect(node.status().memory?.isFull).toBe(false);
+  await cluster.end();
+});
+
+test('very long keys have their own limit, because their ends are in the heap', async () => {
+  const { cluster, node, isTaken } = await limited({ bytesMax: 10_000_000, heapBytesMax: 50_000 });
+  let keys = 0;
+  while (await isTaken(put(`${keys}/`.padEnd(1000, 'x')))) keys++;
+  expect(keys).toBeGreaterThan(30);
+  expect(keys).toBeLessThan(70);
   const full = node.status().memory;
   expect(full).toMatchObject({ heapQuotaBytes: 50_000, isFull: true });
-  expect(full?.bytes).toBeLessThan(memory.bytesMax);
-  expect(await isTaken({ kind: 'leaseRevoke', request: encodeLeaseRevoke({ kind: 'leaseRevoke', id: 1n }) })).toBe(
-    true,
-  );
-  expect(node.status().memory?.isFull).toBe(false);
+  expect(full?.bytes).toBeLessThan(1_000_000);
   await cluster.end();
 });

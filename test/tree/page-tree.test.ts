@@ -183,7 +183,7 @@ test('a key is added at the end after the last leaf was emptied', () => {
   const tree = new PageTree(NUMBERS, traitsOf);
   const keys = Array.from({ length: 1000 }, (_, n) => `key-${1000 + n}`);
   for (const key of keys) set(tree, key, 1);
-  for (const key of keys.slice(500).reverse()) if (tree.find(key)) tree.removeFound();
+  for (const key of keys.slice(500).toReversed()) if (tree.find(key)) tree.removeFound();
   set(tree, 'key-1999z', 3);
   tree.check();
   expect(entriesOf(tree, 'key-1499', KEY_INFINITY)).toEqual([

@@ -212,7 +212,7 @@ tests:
       - { eval_time: 3m, expr: *firing, exp_samples: [] }
       - { eval_time: 20m, expr: *firing, exp_samples: [{ labels: '{alertname="MemoryNearQuota"}', value: 1 }] }
 
-  - name: MemoryNearQuota, when leases fill their part of Node's heap
+  - name: MemoryNearQuota, when very long keys fill their part of Node's heap
     interval: 1m
     input_series:
       - { series: 'watchraft_data_memory_bytes{job="etcd", instance="n1"}', values: "20x30" }
