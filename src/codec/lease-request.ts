@@ -85,8 +85,8 @@ export function encodeLeaseKeepAlive(id: bigint): Bytes {
 }
 
 /**
- * etcdserverpb.LeaseGrantResponse and LeaseKeepAliveResponse { header = 1, ID = 2, TTL = 3 }. Seconds; 0 for a lease that
- * does not exist.
+ * etcdserverpb.LeaseGrantResponse and LeaseKeepAliveResponse { header = 1, ID = 2, TTL = 3 }. Seconds; 0 for a lease
+ * that does not exist.
  */
 export function encodeLeaseResponse(header: ResponseHeader, id: bigint, ttl: number): Bytes {
   const writer = new ProtoWriter();

@@ -21,7 +21,7 @@ export class LeasedKeys {
 
   /** The memory in use. */
   get bytes(): number {
-    return this.#byKey.bytes - this.#byKey.freeBytes + this.#byLease.bytes - this.#byLease.freeBytes;
+    return this.#byKey.bytes + this.#byLease.bytes;
   }
 
   /** The part of `bytes` that is in V8's heap: the ends of long keys. */

@@ -17,7 +17,7 @@ export class RowIndex {
 
   /** The memory in use. */
   get bytes(): number {
-    return this.#tree.bytes - this.#tree.freeBytes;
+    return this.#tree.bytes;
   }
 
   find(key: bigint): number {

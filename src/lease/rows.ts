@@ -1,4 +1,4 @@
-/** Numbered rows of numbers, in a few large arrays outside of V8's heap. No row ever moves, so growing takes no time. */
+/** Numbered rows of numbers, in a few large arrays outside of V8's heap. Growing copies no large array. */
 
 import { makeRoom } from '../tree/index.ts';
 import { idAt, setIdAt } from './id-bytes.ts';

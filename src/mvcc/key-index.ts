@@ -73,14 +73,10 @@ export class KeyIndex {
     return this.#tree.size;
   }
 
-  /**
-   * Memory that the data takes. Free pages are left out, because new keys can use them; so are keys that the next
-   * compaction forgets.
-   */
+  /** The memory in use, without that of keys which the next compaction forgets. */
   get bytes(): number {
-    const keyBytes = this.#tree.bytes - this.#tree.freeBytes;
     const leaving = this.#leaving / Math.max(1, this.size);
-    return keyBytes * (1 - leaving) + this.#chains.bytes - this.#chains.freeBytes;
+    return this.#tree.bytes * (1 - leaving) + this.#chains.bytes;
   }
 
   /** The part of `bytes` that is in V8's heap. */

@@ -12,7 +12,7 @@
  * the revision that it leads to, and nothing reads at a compacted revision.
  */
 
-import { bytesOfChunks, makeRoom } from '../tree/index.ts';
+import { makeRoom } from '../tree/index.ts';
 import { mainAt, olderAt, REVISION_NUMBERS, setOlderAt, subAt } from './revision-numbers.ts';
 
 /** After the numbers of the revision: the second link, and the main of the revision that it leads to. */
@@ -32,13 +32,9 @@ export class RevisionChains {
   /** Revisions up to this one may have been removed. */
   #compacted = 0;
 
+  /** The memory of the links that are in use. */
   get bytes(): number {
-    return bytesOfChunks(this.#chunks);
-  }
-
-  /** The memory of free links. */
-  get freeBytes(): number {
-    return this.bytes - 4 * (this.#count - this.#freeCount) * LINK_WORDS;
+    return 4 * (this.#count - this.#freeCount) * LINK_WORDS;
   }
 
   wordsOf(link: number): Uint32Array {

@@ -32,6 +32,8 @@ export interface MemoryQuotaOptions extends NoSpaceAlarmOptions {
 export class MemoryQuota {
   readonly #options: MemoryQuotaOptions;
   readonly #alarm: NoSpaceAlarm;
+  /** False if there was room at the last check. Only applied entries use it up, and each is followed by a check. */
+  #mayBeFull = true;
 
   constructor(options: MemoryQuotaOptions) {
     this.#options = options;
@@ -52,7 +54,7 @@ export class MemoryQuota {
 
   /** Whether the proposal would add data where there is no memory for it. */
   refuses(proposal: Proposal): boolean {
-    if (!mayAddData(proposal) || !this.status.isFull || costOf(proposal) === 0) return false;
+    if (!this.#mayBeFull || !mayAddData(proposal) || !this.status.isFull || costOf(proposal) === 0) return false;
     this.check();
     return true;
   }
@@ -60,6 +62,7 @@ export class MemoryQuota {
   /** To be called when entries were applied: others may have taken them in. */
   check(): void {
     const { bytes, quotaBytes, heapBytes, heapQuotaBytes, isFull } = this.status;
+    this.#mayBeFull = isFull;
     if (!isFull || this.#alarm.isOn) return;
     this.#alarm.raise('keys and revisions have outgrown their memory', {
       'quota-memory-bytes': quotaBytes,

@@ -437,6 +437,7 @@ export class Node implements Member, LogOwner {
     this.leaseKeeper.replaced();
     this.#membershipChanged();
     this.identification.replaced();
+    this.#memoryQuota.check();
     this.#removePending();
   }
 

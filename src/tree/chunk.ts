@@ -22,8 +22,3 @@ export function makeRoom(chunks: Uint32Array[], item: number, itemWords: number,
     chunks.push(new Uint32Array(words));
   }
 }
-
-/** The memory of all arrays. */
-export function bytesOfChunks(chunks: readonly Uint32Array[]): number {
-  return chunks.length * (chunks[0]?.byteLength ?? 0);
-}

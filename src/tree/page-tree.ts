@@ -77,7 +77,7 @@ export class PageTree {
     return this.#sums.aliveIn(this.#pagesAt(0), this.#root);
   }
 
-  /** Memory of the tree, free pages included. */
+  /** The memory in use. Free pages are left out, because new keys can use them. */
   get bytes(): number {
     return this.#leaves.bytes + this.#inner.bytes + this.#tails.bytes;
   }
@@ -85,11 +85,6 @@ export class PageTree {
   /** The part of `bytes` that is in V8's heap: the ends of long keys. */
   get heapBytes(): number {
     return this.#tails.bytes;
-  }
-
-  /** The part of `bytes` that new keys can use. */
-  get freeBytes(): number {
-    return this.#leaves.freeBytes + this.#inner.freeBytes;
   }
 
   /** Whether the key is in the tree. If so, `words` and `at` are its numbers. */

@@ -15,7 +15,7 @@
  */
 
 import { type Bytes, compareBytes, EMPTY_BYTES } from '../base/index.ts';
-import { bytesOfChunks, makeRoom } from './chunk.ts';
+import { makeRoom } from './chunk.ts';
 import { commonLength, KEY_BYTES_SHORT, PageKey, type Tails } from './page-key.ts';
 
 /** All sizes below are in words of 32 bits. */
@@ -70,14 +70,9 @@ export class Pages {
     this.allocate();
   }
 
-  /** The memory of all arrays. */
+  /** The memory of the pages that are in use. */
   get bytes(): number {
-    return bytesOfChunks(this.#words);
-  }
-
-  /** The memory of free pages. */
-  get freeBytes(): number {
-    return this.bytes - (this.#count - this.#freeCount) * PAGE_BYTES;
+    return (this.#count - this.#freeCount) * PAGE_BYTES;
   }
 
   /** Returns an empty page. */

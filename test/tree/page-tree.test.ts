@@ -135,7 +135,7 @@ test.each(['ascending', 'descending', 'random'])('three levels, filled and empti
   keys.forEach((key, i) => set(tree, key, i));
   tree.check();
   expect(tree.size).toBe(keys.length);
-  const filled = tree.bytes - tree.freeBytes;
+  const filled = tree.bytes;
   keys.forEach((key, i) => {
     if (!remove(tree, key)) throw new Error(`${key} is missing`);
     if (i % 10_000 === 0) tree.check();
@@ -143,7 +143,7 @@ test.each(['ascending', 'descending', 'random'])('three levels, filled and empti
   tree.check();
   expect(tree.size).toBe(0);
   expect(entriesOf(tree, '', KEY_INFINITY)).toEqual([]);
-  expect(tree.bytes - tree.freeBytes, 'pages are free again').toBeLessThan(filled / 50);
+  expect(tree.bytes, 'pages are free again').toBeLessThan(filled / 50);
   keys.forEach((key, i) => set(tree, key, i));
   tree.check();
 });
