@@ -10,6 +10,7 @@ export { BoltDamagedError, type BoltPlace, BoltReader, type BoltRow, type BoltSo
 export { BoltWriter } from './bolt-writer.ts';
 export * from './chunk-pool.ts';
 export * from './configuration.ts';
+export * from './entry-memory.ts';
 export * from './etcd-buckets.ts';
 export { type EtcdSummary, summarizeEtcd } from './etcd-summary.ts';
 export * from './internal-request.ts';

@@ -3,7 +3,7 @@
  * them. The first number of a block is its kind.
  */
 
-import { type Bytes, bytesOf, EMPTY_BYTES, type Key } from '../base/index.ts';
+import { type Bytes, bytesOf, copyBytes, EMPTY_BYTES, type Key } from '../base/index.ts';
 import { commonLength, KEY_BYTES_SHORT, PageKey } from '../tree/index.ts';
 import { StoreDamagedError } from './restore.ts';
 
@@ -37,11 +37,12 @@ export class BlockWriter {
     this.#bytes[this.#at++] = rest;
   }
 
-  text(bytes: Bytes): void {
-    this.number(bytes.length);
-    this.#makeRoom(bytes.length);
-    this.#bytes.set(bytes, this.#at);
-    this.#at += bytes.length;
+  /** Writes the bytes, or those between `from` and `to`. */
+  text(bytes: Bytes, from = 0, to: number = bytes.length): void {
+    this.number(to - from);
+    this.#makeRoom(to - from);
+    copyBytes(bytes, from, to, this.#bytes, this.#at);
+    this.#at += to - from;
   }
 
   #makeRoom(bytes: number): void {
@@ -71,7 +72,7 @@ export class KeysWriter extends BlockWriter {
     if (newest === length) return;
     const shared = commonLength(this.#before, key);
     this.number(shared);
-    this.text(key.bytes.subarray(shared, key.length));
+    this.text(key.bytes, shared, key.length);
     if (key.length === KEY_BYTES_SHORT) this.text(key.tail);
     this.#before.copy(key);
     this.number((length - newest) / 4);
@@ -120,12 +121,23 @@ export class BlockReader {
 
   #longNumber(first: number): number {
     let value = first & 0x7f;
-    for (let scale = 0x80; ; scale *= 0x80) {
-      const byte = this.#bytes[this.#at++];
-      if (byte === undefined) throw new StoreDamagedError('the saved index ends within a number');
+    // Up to 28 bits are shifted. That makes no floating point numbers, which cold code would have to allocate.
+    for (let shift = 7; shift < 28; shift += 7) {
+      const byte = this.#nextByte();
+      value |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return value;
+    }
+    for (let scale = 2 ** 28; ; scale *= 0x80) {
+      const byte = this.#nextByte();
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
     }
+  }
+
+  #nextByte(): number {
+    const byte = this.#bytes[this.#at++];
+    if (byte === undefined) throw new StoreDamagedError('the saved index ends within a number');
+    return byte;
   }
 
   text(): Bytes {

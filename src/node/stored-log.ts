@@ -10,6 +10,7 @@ import { present } from '../base/index.ts';
 import {
   decodeConfiguration,
   type Entry,
+  entryMemory,
   raftEntry,
   raftHardState,
   raftId,
@@ -70,7 +71,7 @@ function isUnbegun({ backend, hardState, metadata, snapshotMark }: DataDirectory
 
 /** The entry with a copy of its data, which was a view of a whole file. */
 function kept(entry: Entry): RaftEntry {
-  return raftEntry({ ...entry, data: Uint8Array.from(entry.data) });
+  return raftEntry({ ...entry, data: entryMemory.copy(entry.data, 0) });
 }
 
 /** Makes the log begin behind the snapshot that is installed. */

@@ -8,7 +8,7 @@
  * always differ before.
  */
 
-import { type Bytes, bytesOf, EMPTY_BYTES, type Key, keyOf, present } from '../base/index.ts';
+import { type Bytes, bytesOf, copyBytes, EMPTY_BYTES, type Key, keyOf, present } from '../base/index.ts';
 
 /** Bytes of a key that are stored in a page. A key of this length or more has a tail, which may be empty. */
 export const KEY_BYTES_SHORT = 256;
@@ -46,8 +46,8 @@ export class PageKey {
   }
 
   copy(other: PageKey): void {
-    this.bytes.set(other.bytes);
-    this.length = other.length;
+    copyBytes(other.bytes, 0, other.length, this.bytes, 0);
+    this.end(other.length);
     this.tail = other.tail;
     this.tailId = 0;
   }
