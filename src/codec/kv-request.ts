@@ -45,6 +45,10 @@ const SORT_TARGETS: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 
 const COMPARE_RESULTS: readonly CompareResult[] = ['equal', 'greater', 'less', 'notEqual'];
 
 export function decodeRange(bytes: Bytes): RangeOperation {
+  return readRange(new ProtoReader(bytes));
+}
+
+function readRange(reader: ProtoReader): RangeOperation {
   let key: Key = '';
   let rangeEnd: Key = '';
   let limit = 0;
@@ -58,7 +62,6 @@ export function decodeRange(bytes: Bytes): RangeOperation {
   let maxModRevision = 0;
   let minCreateRevision = 0;
   let maxCreateRevision = 0;
-  const reader = new ProtoReader(bytes);
   while (reader.next()) {
     const { field } = reader;
     if (field === 1) key = reader.key();
@@ -100,13 +103,16 @@ export function decodeRange(bytes: Bytes): RangeOperation {
 }
 
 export function decodePut(bytes: Bytes): PutOperation {
+  return readPut(new ProtoReader(bytes));
+}
+
+function readPut(reader: ProtoReader): PutOperation {
   let key: Key = '';
   let value = EMPTY_BYTES;
   let lease = 0n;
   let prevKv = false;
   let ignoreValue = false;
   let ignoreLease = false;
-  const reader = new ProtoReader(bytes);
   while (reader.next()) {
     switch (reader.field) {
       case 1:
@@ -135,10 +141,13 @@ export function decodePut(bytes: Bytes): PutOperation {
 }
 
 export function decodeDeleteRange(bytes: Bytes): DeleteRangeOperation {
+  return readDeleteRange(new ProtoReader(bytes));
+}
+
+function readDeleteRange(reader: ProtoReader): DeleteRangeOperation {
   let key: Key = '';
   let rangeEnd: Key = '';
   let prevKv = false;
-  const reader = new ProtoReader(bytes);
   while (reader.next()) {
     if (reader.field === 1) key = reader.key();
     else if (reader.field === 2) rangeEnd = reader.key();
@@ -150,34 +159,34 @@ export function decodeDeleteRange(bytes: Bytes): DeleteRangeOperation {
 
 /** Throws RequestError tooManyOps beyond NESTED_TXNS_MAX, and as soon as a list has more than `opsMax` items. */
 export function decodeTxn(bytes: Bytes, opsMax: number = Number.POSITIVE_INFINITY): TxnOperation {
-  return txnAt(bytes, opsMax, 0);
+  return readTxn(new ProtoReader(bytes), opsMax, 0);
 }
 
-function txnAt(bytes: Bytes, opsMax: number, depth: number): TxnOperation {
+function readTxn(reader: ProtoReader, opsMax: number, depth: number): TxnOperation {
   if (depth > NESTED_TXNS_MAX) throw new RequestError('tooManyOps');
   const compare: Compare[] = [];
   const success: Operation[] = [];
   const failure: Operation[] = [];
-  const reader = new ProtoReader(bytes);
   while (reader.next()) {
-    if (reader.field === 1) compare.push(decodeCompare(reader.bytes()));
-    else if (reader.field === 2) success.push(requestOp(reader.bytes(), opsMax, depth));
-    else if (reader.field === 3) failure.push(requestOp(reader.bytes(), opsMax, depth));
+    if (reader.field === 1) compare.push(readCompare(reader.message()));
+    else if (reader.field === 2) success.push(readRequestOp(reader.message(), opsMax, depth));
+    else if (reader.field === 3) failure.push(readRequestOp(reader.message(), opsMax, depth));
     else reader.skip();
     if (Math.max(compare.length, success.length, failure.length) > opsMax) throw new RequestError('tooManyOps');
   }
   return { kind: 'txn', compare, success, failure };
 }
 
+const NO_OPERATION: Operation = { kind: 'empty' };
+
 /** RequestOp has one of four requests. If several are set, the last one counts. */
-function requestOp(bytes: Bytes, opsMax: number, depth: number): Operation {
-  let operation: Operation = { kind: 'empty' };
-  const reader = new ProtoReader(bytes);
+function readRequestOp(reader: ProtoReader, opsMax: number, depth: number): Operation {
+  let operation = NO_OPERATION;
   while (reader.next()) {
-    if (reader.field === 1) operation = decodeRange(reader.bytes());
-    else if (reader.field === 2) operation = decodePut(reader.bytes());
-    else if (reader.field === 3) operation = decodeDeleteRange(reader.bytes());
-    else if (reader.field === 4) operation = txnAt(reader.bytes(), opsMax, depth + 1);
+    if (reader.field === 1) operation = readRange(reader.message());
+    else if (reader.field === 2) operation = readPut(reader.message());
+    else if (reader.field === 3) operation = readDeleteRange(reader.message());
+    else if (reader.field === 4) operation = readTxn(reader.message(), opsMax, depth + 1);
     else reader.skip();
   }
   return operation;
@@ -196,13 +205,12 @@ const NO_OPERAND: WireOperand = { target: undefined, number: 0, value: EMPTY_BYT
 /** In the order of the enum CompareTarget. */
 const COMPARE_TARGETS: readonly CompareOperand['target'][] = ['version', 'create', 'mod', 'value', 'lease'];
 
-function decodeCompare(bytes: Bytes): Compare {
+function readCompare(reader: ProtoReader): Compare {
   let key: Key = '';
   let rangeEnd: Key = '';
   let result = 0;
   let target = 0;
   let operand = NO_OPERAND;
-  const reader = new ProtoReader(bytes);
   while (reader.next()) {
     switch (reader.field) {
       case 1:
