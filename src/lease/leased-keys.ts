@@ -79,9 +79,16 @@ export class LeasedKeys {
 
   /** As KeysInOrder.runs. */
   *runs(id: bigint): Generator<readonly Key[], void, undefined> {
+    const first = this.some(id, '', RUN_KEYS_MAX);
+    // Nearly every lease has few keys.
+    if (first.length < RUN_KEYS_MAX) {
+      yield first;
+      return;
+    }
     const reading = new KeysReading(id);
     this.#readings.add(reading);
     try {
+      yield reading.take(first, RUN_KEYS_MAX);
       while (reading.from !== undefined) yield reading.take(this.some(id, reading.from, RUN_KEYS_MAX), RUN_KEYS_MAX);
     } finally {
       this.#readings.delete(reading);
