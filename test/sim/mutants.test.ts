@@ -21,8 +21,10 @@ const REPEATED = [
 const MORE_SEEDS = 40;
 
 test.each(REPEATED)('%s is found', async (name) => {
-  // A change of src may make the seed stand for another run. Then one with the same equipment will do.
   const { foundBy } = mutantOf(name);
-  const { first } = await firstFinding(name, [foundBy, ...seedsLike(foundBy, MORE_SEEDS)]);
+  // One seed needs only one process. A change of src may make it stand for another run. Then one with the same
+  // equipment will do.
+  const first =
+    (await firstFinding(name, [foundBy])).first ?? (await firstFinding(name, seedsLike(foundBy, MORE_SEEDS))).first;
   expect(first?.violation).toBeDefined();
 });

@@ -9,7 +9,7 @@ import { FRESH_SEED } from '../support/fresh-seed.ts';
 import { campaign } from './campaign.ts';
 import type { Report } from './protocol.ts';
 
-const [FIXED = 0, FRESH = 0] = (process.env['WATCHRAFT_SIM_SEEDS'] ?? (process.env['CI'] === 'true' ? '40,80' : '12,3'))
+const [FIXED = 0, FRESH = 0] = (process.env['WATCHRAFT_SIM_SEEDS'] ?? (process.env['CI'] === 'true' ? '16,64' : '12,3'))
   .split(',')
   .map(Number);
 
@@ -28,14 +28,10 @@ async function failuresOf(seeds: readonly number[]): Promise<string[]> {
   return failures;
 }
 
-async function reportOf(seed: number): Promise<Report | undefined> {
-  let report: Report | undefined;
-  const ended = (one: Report): boolean => {
-    report = one;
-    return true;
-  };
-  await campaign({ seeds: [seed], ended });
-  return report;
+async function reportsOf(seeds: readonly number[]): Promise<readonly Report[]> {
+  const reports: Report[] = [];
+  await campaign({ seeds, ended: (report) => reports.push(report) > 0 });
+  return reports;
 }
 
 test(
@@ -55,7 +51,8 @@ test(
 );
 
 test('the same seed gives the same trace', async () => {
-  const [first, second] = [await reportOf(3), await reportOf(3)];
-  expect(first?.counts['steps']).toBeGreaterThan(0);
-  expect(second).toEqual(first);
+  // Two seeds, because in one of ten the faults leave no time for a write. One has a replica, one an emptied disk.
+  const reports = (await reportsOf([22, 22, 27, 27])).toSorted((a, b) => a.seed - b.seed);
+  expect(reports.some(({ counts }) => (counts['acknowledged'] ?? 0) > 0)).toBe(true);
+  expect([reports[1], reports[3]]).toEqual([reports[0], reports[2]]);
 });

@@ -76,7 +76,8 @@ test('queued messages go out in order, in steps of any size', async () => {
         const bytes = 1 + ((steps[step++ % Math.max(steps.length, 1)] ?? 0) % queue.bytes);
         const before = queue.bytes;
         queue.moveTo(output, bytes);
-        expect(queue.bytes).toBe(before - bytes);
+        // There may be thousands of steps, and expect() would take most of their time.
+        if (queue.bytes !== before - bytes) throw new Error(`${queue.bytes} bytes are left of ${before} - ${bytes}`);
       };
       for (const one of messages) {
         queue.add(one);
@@ -88,7 +89,7 @@ test('queued messages go out in order, in steps of any size', async () => {
       expect(queue.isWithinMessage).toBe(false);
       const whole = Buffer.concat(expected);
       expect(output.bytes).toBe(whole.length);
-      expect(await written(output)).toEqual(whole);
+      expect((await written(output)).equals(whole)).toBe(true);
     }),
     { seed: 6, numRuns: 200 },
   );
