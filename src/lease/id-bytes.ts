@@ -1,4 +1,4 @@
-/** A number of 64 bits as the beginning of a key in a tree, and as two of a tree's numbers. */
+/** Converts ids of 64 bits for a page tree: to the first eight bytes of a key, or to two words stored with a key. */
 
 import { type Key, keyOf } from '../base/index.ts';
 import type { PageKey } from '../tree/index.ts';
@@ -6,7 +6,7 @@ import type { PageKey } from '../tree/index.ts';
 export const ID_BYTES = 8;
 export const ID_WORDS = 2;
 
-/** One id in three forms. Its highest byte comes first, so ids from 0 on sort as their keys do. */
+/** Three views of the id that is being converted. It is big-endian, so keys sort as unsigned ids do. */
 const ID = new DataView(new ArrayBuffer(ID_BYTES));
 const ID_AS_BYTES = new Uint8Array(ID.buffer);
 const ID_AS_WORDS = new Uint32Array(ID.buffer);

@@ -51,6 +51,7 @@ export class LeasedKeys {
   detach(key: Key): void {
     const id = this.leaseOf(key);
     if (id === undefined) return;
+    // leaseOf() has found the key in this tree.
     this.#byKey.removeFound();
     this.#leave(key, id);
   }

@@ -10,7 +10,7 @@ const NUMBER_WORDS = 2;
 
 export class Rows {
   readonly #columns: number;
-  /** The same memory twice. */
+  /** Two views of each array: one for ids, one for numbers. */
   readonly #words: Uint32Array[] = [];
   readonly #numbers: Float64Array[] = [];
   #length = 0;
@@ -19,7 +19,7 @@ export class Rows {
     this.#columns = columns;
   }
 
-  /** The rows below it exist. */
+  /** The number of rows. */
   get length(): number {
     return this.#length;
   }
@@ -42,7 +42,7 @@ export class Rows {
     (this.#numbers[row >>> CHUNK_BITS] as Float64Array)[this.#at(row, column)] = value;
   }
 
-  /** For a column that has ids in the place of numbers. */
+  /** Reads a column that holds ids, which a floating point number would round. */
   getId(row: number, column: number): bigint {
     return idAt(this.#words[row >>> CHUNK_BITS] as Uint32Array, NUMBER_WORDS * this.#at(row, column));
   }

@@ -32,7 +32,7 @@ export interface MemoryQuotaOptions extends NoSpaceAlarmOptions {
 export class MemoryQuota {
   readonly #options: MemoryQuotaOptions;
   readonly #alarm: NoSpaceAlarm;
-  /** False if there was room at the last check. Only applied entries use it up, and each is followed by a check. */
+  /** False if the last check found room. Memory grows only by entries and snapshots, and a check follows both. */
   #mayBeFull = true;
 
   constructor(options: MemoryQuotaOptions) {

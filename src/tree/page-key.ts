@@ -24,7 +24,7 @@ export class PageKey {
   /** Its number in Tails; 0 if it has none there. */
   tailId = 0;
 
-  /** Takes the key. With `kept`, so many of the present bytes stay before it. */
+  /** Keeps the first `kept` bytes, and writes the key behind them. */
   set(key: Key, kept = 0): void {
     const length = Math.min(key.length, KEY_BYTES_SHORT - kept);
     const { bytes } = this;

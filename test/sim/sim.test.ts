@@ -9,7 +9,7 @@ import { FRESH_SEED } from '../support/fresh-seed.ts';
 import { campaign } from './campaign.ts';
 import type { Report } from './protocol.ts';
 
-const [FIXED = 0, FRESH = 0] = (process.env['WATCHRAFT_SIM_SEEDS'] ?? (process.env['CI'] === 'true' ? '16,64' : '12,3'))
+const [FIXED = 0, FRESH = 0] = (process.env['WATCHRAFT_SIM_SEEDS'] ?? (process.env['CI'] === 'true' ? '40,80' : '12,3'))
   .split(',')
   .map(Number);
 
