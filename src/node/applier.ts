@@ -1,7 +1,8 @@
 /**
  * Applies committed entries: in order, each one once, synchronously, in slices.
  *
- *     committed entries -> [ machine.apply -> watchable.notify ] for a slice of them
+ *     committed entries -> [ machine.apply -> watchable.collect ] for a slice of them
+ *                       -> watchable.tellCollected
  *                       -> backend.commit: their writes and the applied index, in one batch
  *                       -> the proposals that waited for them, the reads that waited for the index
  *
@@ -32,7 +33,7 @@ const SLICE_ENTRIES_MAX = 256;
 export interface ApplierOptions {
   readonly clock: Clock;
   readonly state: AppliedState;
-  readonly watchers: Pick<WatchableStore, 'notify' | 'onceTold'>;
+  readonly watchers: Pick<WatchableStore, 'collect' | 'tellCollected' | 'onceTold' | 'pressure'>;
   /** May have decoded an entry's request already, and receives its outcome. */
   readonly proposals: Pick<Proposer, 'own' | 'settle'>;
   /** Starts the removal that a compaction asks for; resolves when it is done. */
@@ -143,10 +144,11 @@ export class Applier {
       while (this.#queue.length > 0 && !this.#isOver) {
         if (this.#options.failpoints !== undefined) await this.#passMoment(this.#options.failpoints);
         this.#applySlice();
-        if (this.#long !== undefined) await this.#applyLong(this.#long);
+        if (!this.#allTold) await this.#untilAllTold();
+        if (this.#long !== undefined && !this.#isOver) await this.#applyLong(this.#long);
         if (!this.#allTold) await this.#untilAllTold();
         if (this.#isOver) break;
-        const pressure = this.#options.state.backend.pressure();
+        const pressure = this.#options.state.backend.pressure() ?? this.#options.watchers.pressure();
         if (pressure !== undefined) await this.#unlessReplaced(pressure);
         else if (this.#queue.length > 0) await nextTurn(this.#options.clock);
       }
@@ -190,6 +192,8 @@ export class Applier {
       if (!this.#allTold) break;
       if (count > 0 && (count === this.#sliceEntriesMax || this.#now >= until)) break;
       const request = this.#requestOf(entry);
+      // A compaction takes previous pairs away, so watchers are told of the entries before it first.
+      if (count > 0 && request?.asked.kind === 'compaction') break;
       if (request !== undefined && state.machine.isLong(request.asked)) {
         this.#long = { entry, request };
         break;
@@ -223,6 +227,7 @@ export class Applier {
 
   /** Removes `count` entries from the queue and reports their outcomes. */
   #end(count: number, outcomes: readonly Told[]): void {
+    this.#allTold &&= this.#options.watchers.tellCollected();
     this.#queue = count === this.#queue.length ? [] : this.#queue.slice(count);
     this.commit();
     for (const { id, outcome } of outcomes) this.#options.proposals.settle(id, outcome);
@@ -253,12 +258,12 @@ export class Applier {
     }
   }
 
-  /** The state includes this entry. Tells the watchers, and returns the outcome for the proposal. */
+  /** The state includes this entry. Passes its events on, and returns the outcome for the proposal. */
   #applied(entry: Entry, { id, asked }: Asked, applied: Applied): Told {
     this.#index = entry.index;
     this.#term = entry.term;
     if (applied.ok && applied.events.length > 0) {
-      this.#allTold = this.#options.watchers.notify(this.#options.state.store.currentRevision, applied.events);
+      this.#allTold = this.#options.watchers.collect(this.#options.state.store.currentRevision, applied.events);
     }
     const begun = this.#now;
     this.#now = this.#options.clock.now();

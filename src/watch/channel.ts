@@ -115,14 +115,17 @@ export class Channel {
     for (let { next } = first; next !== undefined; next = next.next) {
       if (notice !== undefined && notice.place < next.place) break;
       events += next.events.length;
+      if (events > GATHERED_EVENTS_MAX || bytes + next.bytes > GATHERED_BYTES_MAX || !isToldTheSame(first, next)) break;
       bytes += next.bytes;
-      if (events > GATHERED_EVENTS_MAX || bytes > GATHERED_BYTES_MAX || !isToldTheSame(first, next)) break;
       last = next;
       count++;
     }
     const gathered = count === 1 ? first.events : gathering.of(first, count);
     for (let i = 0; i < count; i++) this.#takeOne();
-    return count === 1 ? first : { ...first, events: gathered, revision: last.revision };
+    first.events = gathered;
+    first.revision = last.revision;
+    first.bytes = bytes;
+    return first;
   }
 
   #takeOne(): void {

@@ -1,7 +1,7 @@
 /**
- * The events of a revision, or of a batch of history, for one range. All watchers of the range share the list. It may
- * have half a million events and a thousand streams that get it, so everything that needs a look at each event is done
- * once for the list:
+ * The events of a revision, of a run of revisions, or of a batch of history, for one range. All watchers of the range
+ * share the list. It may have half a million events and a thousand streams that get it, so everything that needs a look
+ * at each event is done once for the list:
  *
  *     delete of [a, z)      [del a, del b, ... del y]  1000 bytes      s1 s2 s3 ... s1000 are told this list
  */
@@ -11,6 +11,9 @@ import type { SharedEvent } from './shared-event.ts';
 
 export class EventList {
   readonly events: SharedEvent[];
+  /** The revisions of the first and of the last event. 0 while there is none. */
+  firstRevision = 0;
+  lastRevision = 0;
   #bytes = 0;
   #deletes = 0;
   /** How many events, from the first on, have their previous pair, and the bytes of these pairs. */
@@ -18,6 +21,7 @@ export class EventList {
   #previousBytes = 0;
   #puts: EventList | undefined = undefined;
   #withoutPuts: EventList | undefined = undefined;
+  #singles: readonly EventList[] | undefined = undefined;
 
   constructor(events: SharedEvent[] = []) {
     this.events = events;
@@ -31,6 +35,8 @@ export class EventList {
   }
 
   #count(event: SharedEvent): void {
+    this.lastRevision = event.event.main;
+    if (this.firstRevision === 0) this.firstRevision = this.lastRevision;
     this.#bytes += event.sizeBytes(false);
     if (event.event.type === 'delete') this.#deletes++;
   }
@@ -61,6 +67,11 @@ export class EventList {
     if (others === 0) return this;
     if (type === 'delete') return (this.#withoutPuts ??= this.#filtered(type));
     return (this.#puts ??= this.#filtered(type));
+  }
+
+  /** A list for each event. */
+  singles(): readonly EventList[] {
+    return (this.#singles ??= this.events.map((event) => new EventList([event])));
   }
 
   #filtered(type: Event['type']): EventList {

@@ -19,6 +19,24 @@ export const CHANNEL_BYTES_MAX: number = 8 * MIB;
 export const GATHERED_EVENTS_MAX = 16;
 export const GATHERED_BYTES_MAX: number = 64 * KIB;
 
+/**
+ * Responses whose joined events and encoding are kept for the next stream, and the bytes of their events. A stream
+ * sends all that waits before the next one begins, so this covers a full channel. With less, a server that falls behind
+ * would encode for each stream, and fall further behind.
+ */
+export const SHARED_RESPONSES_MAX: number = 2 * CHANNEL_RESPONSES_MAX;
+export const SHARED_BYTES_MAX: number = 2 * MIB;
+
+/**
+ * Events that may wait for the member to send them, before the applier waits, too: for each stream that waits for its
+ * turn, and in any case.
+ */
+export const BACKLOG_EVENTS_PER_STREAM: number = CHANNEL_RESPONSES_MAX / 2;
+export const BACKLOG_EVENTS_MIN = 16_384;
+
+/** How long the applier waits after one slice. One put to a million watchers takes seconds to send. */
+export const BACKLOG_WAIT_MS_MAX = 50;
+
 /** A stream with victims reports room when its channel has drained to this many responses. */
 export const CHANNEL_RESPONSES_LOW = 64;
 

@@ -111,11 +111,11 @@ export class Placement {
   }
 
   /**
-   * The stream has no room for the events of `revision`. The watcher keeps them if the stream's budget allows it: a
-   * compaction cannot take them away then.
+   * The stream has no room for these events. The watcher keeps them if the stream's budget allows it: a compaction
+   * cannot take them away then.
    */
-  toVictimHolding(watcher: Watcher, events: EventList, revision: number): void {
-    watcher.minRev = revision;
+  toVictimHolding(watcher: Watcher, events: EventList): void {
+    watcher.minRev = events.firstRevision;
     this.toVictim(watcher);
     const { stream } = watcher;
     watcher.unsent = watcher.wanted(events);
@@ -125,7 +125,7 @@ export class Placement {
       return;
     }
     stream.unsentBytes += bytes;
-    watcher.minRev = revision + 1;
+    watcher.minRev = events.lastRevision + 1;
   }
 
   /** A watcher that was behind has been told of everything below `minRev`. */

@@ -17,26 +17,12 @@
  */
 
 import type { Clock } from '../base/index.ts';
-import type { Event, History } from '../mvcc/index.ts';
-import {
-  BATCH_REVISIONS_MAX,
-  SYNC_BYTES_MAX,
-  SYNC_REVISIONS_MAX,
-  SYNC_TIME_MS_MAX,
-  WATCHERS_PER_SYNC_MAX,
-} from './limits.ts';
+import type { History } from '../mvcc/index.ts';
+import { BATCH_REVISIONS_MAX, SYNC_REVISIONS_MAX, SYNC_TIME_MS_MAX, WATCHERS_PER_SYNC_MAX } from './limits.ts';
 import { LongRevision } from './long-revision.ts';
 import type { Placement } from './placement.ts';
-import { SharedEvent } from './shared-event.ts';
+import { SyncWindow } from './sync-window.ts';
 import type { Watcher } from './watcher.ts';
-import { WatcherBatch } from './watcher-batch.ts';
-import { type Bucket, WatcherGroup } from './watcher-group.ts';
-
-/**
- * Events between two looks at the clock, because a look costs more than a small event. A revision without events counts
- * as one.
- */
-const EVENTS_PER_LOOK = 16;
 
 /** Where the window of a pass begins: at the watcher that has waited longest, or near the present. */
 type Beginning = 'longest' | 'nearest';
@@ -95,15 +81,15 @@ export class Syncing {
   #readWindow(ready: readonly Watcher[], begin: number): number {
     const deadline = this.#clock.now() + SYNC_TIME_MS_MAX;
     const end = Math.min(begin + SYNC_REVISIONS_MAX, this.#placement.rev + 1);
-    const slice = new Slice(this.#history, end, () => this.#clock.now() >= deadline);
+    const window = new SyncWindow(this.#history, end, () => this.#clock.now() >= deadline);
     for (const watcher of ready) {
-      if (watcher.minRev < begin || watcher.minRev >= slice.end) continue;
+      if (watcher.minRev < begin || watcher.minRev >= window.end) continue;
       this.#placement.unsynced.delete(watcher);
-      slice.add(watcher);
+      window.add(watcher);
     }
-    const served = slice.size;
-    slice.read(begin, (revision) => this.#isLong(revision));
-    slice.handOver(this.#placement);
+    const served = window.size;
+    window.read(begin, (revision) => this.#isLong(revision));
+    window.handOver(this.#placement);
     return served;
   }
 
@@ -153,87 +139,4 @@ function windowBegin(ready: readonly Watcher[], beginning: Beginning, rev: numbe
   const near = Math.min(begin, rev + 1 - BATCH_REVISIONS_MAX);
   for (const { minRev } of ready) if (minRev >= near) begin = Math.min(begin, minRev);
   return begin;
-}
-
-/** The window of one pass, the watchers that read it, and their batches. */
-class Slice {
-  readonly #history: History;
-  readonly #isLate: () => boolean;
-  readonly #group = new WatcherGroup();
-  readonly #batches = new Map<Watcher, WatcherBatch>();
-  /** How many batches take no more events. */
-  #full = 0;
-  #bytes = 0;
-  #eventsSinceLook = 0;
-  /** The revision after the window. Until the window has been read: the furthest that it may reach. */
-  end: number;
-
-  constructor(history: History, end: number, isLate: () => boolean) {
-    this.#history = history;
-    this.#isLate = isLate;
-    this.end = end;
-  }
-
-  get size(): number {
-    return this.#group.size;
-  }
-
-  add(watcher: Watcher): void {
-    this.#group.add(watcher);
-  }
-
-  /** Reads from `begin` up to the next long revision. */
-  read(begin: number, isLong: (revision: number) => boolean): void {
-    for (let revision = begin; revision < this.end; revision++) {
-      if (revision > begin && (this.#isSpent() || isLong(revision))) {
-        this.end = revision;
-        return;
-      }
-      const events = this.#history.eventsOf(revision);
-      this.#eventsSinceLook += Math.max(1, events.length);
-      for (const event of events) this.#match(event);
-    }
-  }
-
-  /** Sends each watcher its batch and moves its cursor. */
-  handOver(placement: Placement): void {
-    for (const watcher of this.#group) {
-      const batch = this.#batches.get(watcher);
-      // The stream has no room after all: the watcher reads this again when there is.
-      if (batch !== undefined && !watcher.send(batch.events, placement.rev)) {
-        placement.toVictim(watcher);
-        continue;
-      }
-      placement.goOn(watcher, batch?.moreRev ?? Math.max(watcher.minRev, this.end));
-    }
-  }
-
-  #isSpent(): boolean {
-    if (this.#bytes >= SYNC_BYTES_MAX || this.#full === this.#group.size) return true;
-    if (this.#eventsSinceLook < EVENTS_PER_LOOK) return false;
-    this.#eventsSinceLook = 0;
-    return this.#isLate();
-  }
-
-  #match(event: Event): void {
-    this.#bytes += event.kv.length;
-    const buckets: Bucket[] = [];
-    this.#group.bucketsOf(event.key, buckets);
-    if (buckets.length === 0) return;
-    const shared = new SharedEvent(event, this.#history);
-    for (const bucket of buckets) {
-      for (const watcher of bucket) if (watcher.minRev <= event.main) this.#give(watcher, shared);
-    }
-  }
-
-  #give(watcher: Watcher, event: SharedEvent): void {
-    if (!watcher.wants(event)) return;
-    let batch = this.#batches.get(watcher);
-    if (batch === undefined) {
-      batch = new WatcherBatch();
-      this.#batches.set(watcher, batch);
-    }
-    if (batch.moreRev !== undefined) return;
-    if (!batch.add(event, watcher.prevKv)) this.#full++;
-  }
 }

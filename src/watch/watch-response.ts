@@ -34,9 +34,12 @@ export function watchIdOf(watcher: Watcher | undefined): number {
   return watcher?.id ?? ALL_WATCHERS;
 }
 
-/** While a response waits, watchers may join and leave it. */
+/** While a response waits, watchers may join and leave it. When it is taken, it may get the events of the next ones. */
 export interface QueuedResponse extends WatchResponse {
   readonly watchers: Watcher[];
+  events: readonly SharedEvent[];
+  revision: number;
+  bytes: number;
   /** How many responses without events its channel had been given before it. Set by the channel. */
   place: number;
   /** The next response in its queue. */

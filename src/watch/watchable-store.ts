@@ -26,11 +26,12 @@ import type { WatchGauges } from './gauges.ts';
 import { ENDED_PER_TURN_MAX, REVISION_LIMITS, type RevisionLimits } from './limits.ts';
 import { SyncLoop, VictimLoop } from './loops.ts';
 import { moveVictims } from './move-victims.ts';
-import { Telling } from './notify.ts';
+import { Pace } from './pace.ts';
 import { Placement } from './placement.ts';
 import { ProgressRequests, progress } from './progress.ts';
 import { StreamsByReader } from './streams-by-reader.ts';
 import { Syncing } from './sync-watchers.ts';
+import { Tellings } from './tellings.ts';
 import { WatchStream } from './watch-stream.ts';
 import type { Watchable } from './watchable.ts';
 import type { Watcher, WatcherStream, WatchReader } from './watcher.ts';
@@ -55,9 +56,8 @@ export interface SendTurns {
   readonly wanted: number;
 }
 
-/** A revision that some watchers have not been told of yet. */
+/** Some watchers have not been told of the last revisions yet. */
 interface Unfinished {
-  readonly telling: Telling;
   done: (() => void) | undefined;
   /** The timer of the next slice. */
   timer: Timer;
@@ -72,6 +72,8 @@ export class WatchableStore implements Watchable {
   readonly #history: History;
   readonly #clock: Clock;
   readonly #placement: Placement;
+  readonly #tellings: Tellings;
+  readonly #pace: Pace;
   readonly #requests: ProgressRequests;
   readonly #syncing: Syncing;
   readonly #syncLoop: SyncLoop;
@@ -90,6 +92,12 @@ export class WatchableStore implements Watchable {
     this.#failpoints = failpoints;
     this.#limits = limits;
     this.#placement = new Placement(clock, history.currentRevision);
+    this.#tellings = new Tellings(this.#placement, history, limits);
+    this.#pace = new Pace(clock, {
+      told: () => this.#tellings.told,
+      sent: () => this.gauges.eventsTotal,
+      waiting: () => this.sendTurns.wanted - this.sendTurns.given,
+    });
     this.#requests = new ProgressRequests(this.#placement, clock, limits.movedMax);
     this.#syncing = new Syncing(this.#placement, history, clock, limits.readMax);
     this.#syncLoop = new SyncLoop(clock, {
@@ -129,26 +137,39 @@ export class WatchableStore implements Watchable {
    * calling notify earlier tells the rest in one piece.
    */
   notify(rev: number, events: readonly Event[]): boolean {
+    return this.collect(rev, events) && this.tellCollected();
+  }
+
+  /**
+   * Like notify, for revisions that are applied in a row: some may be told together with later ones. Unless it returns
+   * false, call tellCollected before anything else happens to watchers, and before a compaction.
+   */
+  collect(rev: number, events: readonly Event[]): boolean {
     const placement = this.#placement;
     this.#tellOn(ALL);
     if (rev !== placement.rev + 1) {
       throw new InvariantError(`revision ${rev} is applied after ${placement.rev}: watchers would miss some`);
     }
     placement.rev = rev;
-    const telling = placement.synced.size === 0 ? undefined : new Telling(placement, this.#history, rev, events);
-    if (telling === undefined || telling.tell(this.#limits)) {
-      this.#told();
-      return true;
-    }
-    placement.isTelling = true;
-    this.#unfinished = { telling, done: undefined, timer: this.#nextSlice() };
-    return false;
+    return this.#tellings.collect(events) || this.#tellLater();
+  }
+
+  /** Returns whether every watcher has been told, as notify does. */
+  tellCollected(): boolean {
+    if (!this.#tellings.finish()) return this.#tellLater();
+    this.#told();
+    return true;
   }
 
   /** Calls `done` once every watcher has been told of the last revision. For use after notify has returned false. */
   onceTold(done: () => void): void {
     if (this.#unfinished === undefined) done();
     else this.#unfinished.done = done;
+  }
+
+  /** A promise if the next revisions should wait until more events are sent (pace.ts). */
+  pressure(): Promise<void> | undefined {
+    return this.#pace.pressure();
   }
 
   /**
@@ -196,10 +217,16 @@ export class WatchableStore implements Watchable {
     return describeReplicas(this.#placement, this.#streams.replicas, limit);
   }
 
+  #tellLater(): false {
+    this.#placement.isTelling = true;
+    this.#unfinished = { done: undefined, timer: this.#nextSlice() };
+    return false;
+  }
+
   #tellOn(limits: RevisionLimits): void {
     const unfinished = this.#unfinished;
     if (unfinished === undefined) return;
-    if (!unfinished.telling.tell(limits)) {
+    if (!this.#tellings.goOn(limits)) {
       unfinished.timer = this.#nextSlice();
       return;
     }
@@ -219,7 +246,7 @@ export class WatchableStore implements Watchable {
   /** Goes on in the next turn until all are moved. Those that are being told of a revision are told first. */
   #moveOutdated(): void {
     const placement = this.#placement;
-    const told = this.#unfinished?.telling.group;
+    const told = this.#tellings.group;
     const isDone =
       !placement.outdated.some(({ group }) => group === told) && placement.moveOutdated(this.#limits.movedMax);
     this.#syncLoop.hurry();

@@ -146,6 +146,11 @@ export class Watcher {
     return (this.#flags & FRAGMENT) !== 0;
   }
 
+  /** Equal for watchers that get the same events of a range. */
+  get eventOptions(): number {
+    return this.#flags & (NO_PUT | NO_DELETE | PREV_KV);
+  }
+
   /** Whether both can share a response. */
   isLike(other: Watcher): boolean {
     return ((this.#flags ^ other.#flags) & (PREV_KV | FRAGMENT)) === 0;

@@ -13,11 +13,12 @@ import { BATCH_INTERVAL_MS, RecordBackend } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { rangeOperation } from '../support/range-operation.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
-function entryOf(index: number, kind: 'put' | 'txn' | 'deleteRange' | 'alarm', request: Uint8Array): Entry {
+type Kind = 'put' | 'txn' | 'deleteRange' | 'compaction' | 'alarm';
+
+function entryOf(index: number, kind: Kind, request: Uint8Array): Entry {
   return { kind: 'normal', index, term: 1, data: encodeInternalRequest({ id: index, kind, request, by: NOBODY }) };
 }
 
@@ -56,6 +57,13 @@ class Bench {
   readonly backend: RecordBackend;
   readonly state: AppliedState;
   readonly applier: Applier;
+  /** A test may replace any of these. */
+  readonly watchers = {
+    collect: (_revision: number): boolean => true,
+    tellCollected: (): boolean => true,
+    onceTold: (done: () => void): void => done(),
+    pressure: (): Promise<void> | undefined => undefined,
+  };
 
   private constructor(clock: SimulatedClock, table: MemoryTable, backend: RecordBackend, state: AppliedState) {
     this.clock = clock;
@@ -65,7 +73,7 @@ class Bench {
     this.applier = new Applier({
       clock: this.clock,
       state,
-      watchers: { notify: () => true, onceTold: (done) => done() },
+      watchers: this.watchers,
       proposals: { own: () => undefined, settle: (id) => void this.settled.push(id) },
       compact: () => Promise.resolve(),
       observe: () => undefined,
@@ -221,51 +229,59 @@ test('a member that stops during a delete repeats it after its start', async () 
 });
 
 test('the next entry is applied after all watchers have been told of the last one', async () => {
-  const clock = new SimulatedClock();
-  const backend = await RecordBackend.open(new MemoryTable(), {
-    ...UNGATHERED,
-    onFailure: (error) => {
-      throw error;
-    },
-  });
-  const state = await AppliedState.load(backend, clock);
+  const bench = await Bench.open();
   const told: number[] = [];
   let allTold: (() => void) | undefined;
-  const settled: number[] = [];
-  const applier = new Applier({
-    clock,
-    state,
-    watchers: {
-      notify: (revision) => {
-        told.push(revision);
-        return revision !== 3;
-      },
-      onceTold: (done) => {
-        allTold = done;
-      },
-    },
-    proposals: { own: () => undefined, settle: (id) => void settled.push(id) },
-    compact: () => Promise.resolve(),
-    observe: () => undefined,
-    readLimitMs: () => 1000,
-    advanced: () => undefined,
-    failed: (error) => {
-      throw error;
-    },
-  });
-  applier.committed([put(1), put(2), put(3), put(4)]);
-  await turn();
-  clock.advance(10);
-  await turn();
+  bench.watchers.collect = (revision) => told.push(revision) !== 2;
+  bench.watchers.onceTold = (done) => void (allTold = done);
+  bench.applier.committed([put(1), put(2), put(3), put(4)]);
+  await bench.turns(3);
   expect(told).toEqual([2, 3]);
   // Writes are answered before all watchers have been told.
-  expect(settled).toEqual([1, 2]);
+  expect(bench.settled).toEqual([1, 2]);
   allTold?.();
-  await turn();
-  clock.advance(10);
-  await turn();
+  await bench.turns(3);
   expect(told).toEqual([2, 3, 4, 5]);
-  expect(settled).toEqual([1, 2, 3, 4]);
+  expect(bench.settled).toEqual([1, 2, 3, 4]);
+});
+
+test('watchers are told of a slice before a compaction takes the previous pairs', async () => {
+  const bench = await Bench.open();
+  const seen: string[] = [];
+  bench.watchers.collect = (revision) => seen.push(`collect ${revision}`) > 0;
+  bench.watchers.tellCollected = () => seen.push(`tell, compacted at ${bench.state.store.compactRevision}`) > 0;
+  const compaction = entryOf(3, 'compaction', etcdserverpb.CompactionRequest.encode({ revision: 3 }).finish());
+  bench.applier.committed([put(1), put(2), compaction]);
+  await bench.turns(3);
+  expect(seen).toEqual(['collect 2', 'collect 3', 'tell, compacted at -1', 'tell, compacted at 3']);
+});
+
+test('a long entry begins after all watchers have been told of the entries before it', async () => {
+  const bench = await Bench.open();
+  bench.applier.committed([put(1), fill(2, 2 * KEYS_PER_STEP)]);
+  await bench.turns(20);
+  let allTold: (() => void) | undefined;
+  bench.watchers.tellCollected = () => bench.applier.index !== 3;
+  bench.watchers.onceTold = (done) => void (allTold = done);
+  bench.applier.committed([put(3), deleteAll(4)]);
+  await bench.turns(20);
+  expect(bench.applier.index).toBe(3);
+  allTold?.();
+  await bench.turns(20);
+  expect(bench.applier.index).toBe(4);
+});
+
+test('the next slice waits while too many events are still to be sent', async () => {
+  const bench = await Bench.open();
+  let sent: (() => void) | undefined;
+  bench.watchers.pressure = () => new Promise((resolve) => (sent = resolve));
+  bench.applier.committed([put(1)]);
+  bench.applier.committed([put(2)]);
+  await bench.turns(3);
+  expect(bench.settled).toEqual([1]);
+  sent?.();
+  await bench.turns(3);
+  expect(bench.settled).toEqual([1, 2]);
 });
 
 test('an entry with an unreadable request is skipped, because it would end every member', async () => {

@@ -360,7 +360,7 @@ export const MUTANTS: readonly Mutant[] = [
     4,
     'window-ends-one-late',
     'a pass that ends early counts the revision that it did not read',
-    'watch/sync-watchers.ts',
+    'watch/sync-window.ts',
     '        this.end = revision;\n',
     '        this.end = revision + 1;\n',
   ),
@@ -409,7 +409,7 @@ export const MUTANTS: readonly Mutant[] = [
     'future-told-early',
     'a watcher that starts in the future is told of what comes before',
     'watch/notify.ts',
-    'if (watcher.minRev > this.#rev) return true;',
+    'if (watcher.minRev > events.lastRevision) return true;',
     '',
   ),
   mutant(
@@ -417,8 +417,8 @@ export const MUTANTS: readonly Mutant[] = [
     'told-twice',
     'a watcher that is told of a revision in one slice may be told again in the next',
     'watch/notify.ts',
-    'if (watcher.send(events, this.#rev)) watcher.minRev = this.#rev + 1;\n    else',
-    'if (!watcher.send(events, this.#rev))',
+    'if (isSent) watcher.minRev = events.lastRevision + 1;\n    else',
+    'if (!isSent)',
   ),
   mutant(
     12,

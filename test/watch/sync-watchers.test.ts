@@ -49,6 +49,20 @@ function taken(stream: WatchStream): number[] {
   return revisions;
 }
 
+test('watchers with the same range, cursor and options share a batch, and others do not', () => {
+  const bench = new Bench(10);
+  const kinds = [{}, {}, { fragment: true }, { startRev: 3 }, { prevKv: true }, { noDelete: true }];
+  const streams = kinds.map(({ startRev = 2, ...options }) => {
+    const stream = bench.stream();
+    stream.watch({ id: 0, range: { key: 'k', end: undefined }, startRev, options: { ...PLAIN, ...options } });
+    return stream;
+  });
+  bench.store.syncWatchers();
+  const batches = streams.map((stream) => stream.take()?.events);
+  expect(batches.map((batch) => batches.indexOf(batch))).toEqual([0, 0, 0, 3, 4, 5]);
+  expect(batches.map((batch) => batch?.length)).toEqual([10, 10, 10, 9, 10, 10]);
+});
+
 test('reads history once for all watchers whose cursors are in the window', () => {
   const bench = new Bench(500);
   const streams = Array.from({ length: 50 }, () => bench.stream());

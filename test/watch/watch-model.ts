@@ -83,6 +83,20 @@ export class WatchModel {
     this.#read();
   }
 
+  /** Revisions in a row, as in a slice of the applier. It ends early if the store asks for that. */
+  applyInRow(revisions: readonly (readonly Change[])[]): void {
+    let isOpen = false;
+    for (const changes of revisions) {
+      const events = this.#world.apply(changes);
+      if (events.length === 0) continue;
+      this.#events.push(...events);
+      isOpen = this.#store.collect(this.rev, events);
+      if (!isOpen) break;
+    }
+    if (isOpen) this.#store.tellCollected();
+    this.#read();
+  }
+
   /** Revisions come by snapshot; `compactTo` is where the snapshot's history begins, if further on than ours. */
   restore(changes: readonly (readonly Change[])[], compactTo: number): void {
     for (const each of changes) this.#events.push(...this.#world.apply(each));

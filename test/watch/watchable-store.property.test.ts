@@ -24,6 +24,11 @@ const change: fc.Arbitrary<Change> = fc.oneof(
 );
 /** No key twice in a transaction. */
 const changes = fc.uniqueArray(change, { minLength: 1, maxLength: 4, selector: (each) => each.key });
+/** Mostly one change a revision, so that there are runs. */
+const row = fc.array(fc.oneof({ weight: 6, arbitrary: fc.tuple(change) }, { weight: 1, arbitrary: changes }), {
+  minLength: 2,
+  maxLength: 12,
+});
 const stream = fc.nat(STREAMS - 1);
 const options = fc.record({
   noPut: fc.boolean(),
@@ -47,6 +52,7 @@ const step = (...bursts: number[]) =>
         bytes: fc.constantFrom(1, 2000),
       }),
     },
+    { weight: 4, arbitrary: fc.record({ do: fc.constant('row' as const), row }) },
     {
       weight: 8,
       arbitrary: fc.record({
@@ -99,6 +105,7 @@ const FEW = step(1, 2);
 function take(model: WatchModel, step: Step): void {
   const at = (thousandths: number): number => Math.ceil((model.rev * thousandths) / 1000);
   if (step.do === 'apply') model.apply(step.changes);
+  else if (step.do === 'row') model.applyInRow(step.row);
   else if (step.do === 'burst') burst(model, step.key, step.count, step.bytes);
   else if (step.do === 'watch') {
     const startRev = step.start > 1000 ? model.rev + step.start - 1000 : at(step.start);

@@ -4,15 +4,15 @@
  *     [ header ] [ event ] [ event ] ... [ watch_id ]
  *     '------------- the body ---------'
  *
- * A put is sent to many streams, one after the other, so the last body is kept. Another response then costs only its
- * watch_id, and most have none (0 is left out). A large response is encoded in steps (large-events.ts). A watcher that
+ * A put is sent to many streams, one after the other, so recent bodies are kept. Another response then costs only
+ * its watch_id, and most have none (0 is left out). A large response is encoded in steps (large-events.ts). A watcher that
  * asked for fragments gets them: they are divided between events, and all but the last are marked.
  *
- * A batch of history that one watcher missed is up to a thousand events that few others read at that moment. It is
- * written to pooled memory, and not kept.
+ * A batch of history is up to a thousand events, mostly for one watcher. It is written to pooled memory, and not kept.
+ * If it comes a second time, several streams share it, and it is encoded like any other response.
  */
 
-import { type Bytes, EMPTY_BYTES } from '../../base/index.ts';
+import { type Bytes, EMPTY_BYTES, Recent } from '../../base/index.ts';
 import {
   CHUNK_BYTES_MAX,
   type EncodedMessage,
@@ -22,7 +22,7 @@ import {
   type ResponseHeader,
   writeHeader,
 } from '../../codec/index.ts';
-import { type WatchResponse, watchIdOf } from '../../watch/index.ts';
+import { SHARED_BYTES_MAX, SHARED_RESPONSES_MAX, type WatchResponse, watchIdOf } from '../../watch/index.ts';
 import type { Message } from '../../wire/index.ts';
 import { copiedBytes, LargeEvents, RUN_BYTES_MAX, RUN_EVENTS_MAX, writeEvents } from './large-events.ts';
 
@@ -64,38 +64,32 @@ function idField(watchId: number): Bytes {
   return field;
 }
 
-/** Headers cached by revision: a revision is sent to many streams, and one stream gets several in a row. */
-const KEPT_HEADERS = 64;
-
 /** A response of this size to a single watcher is history. */
 const HISTORY_BYTES_MIN = CHUNK_BYTES_MAX;
 
-/** The last body, and what it was made of. */
-interface KeptBody {
-  readonly events: WatchResponse['events'];
-  readonly prevKv: boolean;
-  /** The encoded header at its beginning. */
-  readonly head: Bytes;
-  readonly whole: EncodedMessage;
-}
+type Events = WatchResponse['events'];
 
-interface KeptHeader {
+/** Something encoded, and the fields of the header in it that change. */
+interface Kept<T> {
   readonly revision: number;
   readonly term: number;
-  readonly field: Bytes;
+  readonly encoded: T;
 }
 
 /** What all watchers of a response receive: one message without its watch_id, or several fragments. */
 export type Body = readonly EncodedMessage[];
 
 export class ResponseEncoder {
-  #last: KeptBody | undefined;
+  readonly #bodies = new Recent<Events, Kept<Body>>(SHARED_RESPONSES_MAX, SHARED_BYTES_MAX);
+  readonly #bodiesWithPrevious = new Recent<Events, Kept<Body>>(SHARED_RESPONSES_MAX, SHARED_BYTES_MAX);
   /** Kept as long as a watcher still has to receive them. */
-  readonly #large = new WeakMap<WatchResponse['events'], LargeEvents>();
-  readonly #largeWithPrevious = new WeakMap<WatchResponse['events'], LargeEvents>();
+  readonly #large = new WeakMap<Events, LargeEvents>();
+  readonly #largeWithPrevious = new WeakMap<Events, LargeEvents>();
+  /** The batches of history that have been encoded for one watcher. */
+  readonly #histories = new WeakSet<Events>();
   readonly #from: HeaderSource;
   readonly #fragmentBytesMax: number;
-  readonly #keptHeaders: (KeptHeader | undefined)[] = Array.from({ length: KEPT_HEADERS });
+  #header: Kept<Bytes> | undefined;
 
   /** `fragmentBytesMax`: the largest fragment, unless a single event is larger. */
   constructor(from: HeaderSource, fragmentBytesMax: number) {
@@ -117,13 +111,15 @@ export class ResponseEncoder {
   }
 
   /**
-   * Encodes a large batch of history as one message. It is for one watcher only, because a response to several watchers
-   * has a single revision. Undefined if the response must be sent as a body.
+   * Encodes a large batch of history for a single watcher as one message. Undefined if the response must be sent as a
+   * body.
    */
   history({ watchers, events, revision, bytes }: WatchResponse): Message | undefined {
     const [watcher] = watchers;
     if (watcher === undefined || watcher.fragment || watchers.length > 1 || bytes < HISTORY_BYTES_MIN) return undefined;
     if (events[0]?.event.main === events.at(-1)?.event.main) return undefined;
+    if (this.#histories.has(events)) return undefined;
+    this.#histories.add(events);
     const writer = new ProtoWriter(bytes, true);
     writer.numberField(WATCH_ID, watchIdOf(watcher));
     writeEvents(writer, events, watcher.prevKv);
@@ -146,11 +142,11 @@ export class ResponseEncoder {
 
   /** Encodes a response that was taken from a stream. `large`: its events, if they are large. */
   body(response: WatchResponse, large?: LargeEvents): Body {
-    const { kind, watchers, events, revision, compactRevision } = response;
+    const { kind, watchers, revision, compactRevision } = response;
+    if (kind === 'compacted') return [[this.#headerField(revision), cancelledBy(compactRevision)]];
+    const watcher = watchers[0];
+    if (large === undefined) return this.#whole(response, watcher?.prevKv === true);
     const head = this.#headerField(revision);
-    if (kind === 'compacted') return [[head, cancelledBy(compactRevision)]];
-    const [watcher] = watchers;
-    if (large === undefined) return [this.#whole(events, head, watcher?.prevKv === true)];
     const marked = [head, FRAGMENT_MARK];
     const bytesMax = watcher?.fragment === true ? this.#fragmentBytesMax - lengthOf(marked) : Number.POSITIVE_INFINITY;
     const parts = large.inParts(bytesMax);
@@ -163,26 +159,29 @@ export class ResponseEncoder {
     return fragment instanceof Uint8Array ? [fragment, idField(watchId)] : [...fragment, idField(watchId)];
   }
 
-  #whole(events: WatchResponse['events'], head: Bytes, prevKv: boolean): EncodedMessage {
-    const last = this.#last;
-    if (last?.events === events && last.head === head && last.prevKv === prevKv) return last.whole;
+  /** The body as one message. */
+  #whole({ events, revision, bytes }: WatchResponse, prevKv: boolean): Body {
+    const bodies = prevKv ? this.#bodiesWithPrevious : this.#bodies;
+    const kept = bodies.get(events);
+    const { term } = this.#from;
+    if (kept?.revision === revision && kept.term === term) return kept.encoded;
+    const head = this.#headerField(revision);
     const writer = new ProtoWriter(head.length + copiedBytes(events, prevKv));
     writeEvents(writer, events, prevKv);
     writer.raw(head);
-    const whole = writer.finish();
-    this.#last = { events, prevKv, head, whole };
-    return whole;
+    const body = [writer.finish()];
+    bodies.set(events, { revision, term, encoded: body }, bytes);
+    return body;
   }
 
   #headerField(revision: number): Bytes {
-    const place = revision % KEPT_HEADERS;
-    const kept = this.#keptHeaders[place];
+    const kept = this.#header;
     const { clusterId, memberId, term } = this.#from;
-    if (kept?.revision === revision && kept.term === term) return kept.field;
+    if (kept?.revision === revision && kept.term === term) return kept.encoded;
     const writer = new ProtoWriter();
     writeHeader(writer, { clusterId, memberId, revision, term });
     const field = joined(writer.finish());
-    this.#keptHeaders[place] = { revision, term, field };
+    this.#header = { revision, term, encoded: field };
     return field;
   }
 }

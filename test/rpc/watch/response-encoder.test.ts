@@ -9,7 +9,14 @@ import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
 import { Delivery } from '../../../src/rpc/watch/delivery.ts';
 import { RUN_EVENTS_MAX } from '../../../src/rpc/watch/large-events.ts';
 import { ResponseEncoder } from '../../../src/rpc/watch/response-encoder.ts';
-import { PLAIN, WatchableStore, type WatcherOptions, type WatchResponse } from '../../../src/watch/index.ts';
+import {
+  CHANNEL_RESPONSES_MAX,
+  GATHERED_EVENTS_MAX,
+  PLAIN,
+  WatchableStore,
+  type WatcherOptions,
+  type WatchResponse,
+} from '../../../src/watch/index.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { type Change, FakeHistory } from '../../watch/fake-history.ts';
 
@@ -38,6 +45,17 @@ class Bench {
     return streams.flatMap((stream) => stream.take() ?? []);
   }
 
+  /** Two streams, on each of which these puts wait. `isMissed`: they come as history. */
+  behind(values: readonly string[], isMissed = false): WatchResponse[][] {
+    const streams = [1, 2].map(() => this.#store.newWatchStream({ peer: '', user: '', readable() {} }));
+    const watch = { id: 0, range: { key: 'k', end: undefined }, startRev: 2, options: PLAIN };
+    if (!isMissed) for (const stream of streams) stream.watch(watch);
+    for (const value of values) this.toldOf([{ type: 'put', key: 'k', value }], []);
+    if (isMissed) for (const stream of streams) stream.watch(watch);
+    this.#store.syncWatchers();
+    return streams.map((stream) => values.flatMap(() => stream.take() ?? []));
+  }
+
   bodies(responses: readonly WatchResponse[]): EncodedMessage[] {
     return responses.flatMap((response) => this.encoder.body(response));
   }
@@ -56,6 +74,36 @@ test('streams with the same events get the same bytes', () => {
   expect(plain?.events).toHaveLength(1);
   expect(plain?.events?.[0]?.prev_kv ?? undefined).toBeUndefined();
   expect(Buffer.from(withPrevious?.events?.[0]?.prev_kv?.value ?? []).toString()).toBe('old');
+});
+
+test('streams with a full channel get the same bytes, though each sends all of it before the next', () => {
+  const bench = new Bench();
+  const waiting = bench.behind(Array.from({ length: CHANNEL_RESPONSES_MAX }, (_, i) => `${i}`));
+  const [one = [], two = []] = waiting.map((responses) => bench.bodies(responses));
+  expect(one).toHaveLength(CHANNEL_RESPONSES_MAX / GATHERED_EVENTS_MAX);
+  expect(two.map((body) => one.indexOf(body))).toEqual([...one.keys()]);
+});
+
+test('a batch of history is written to pooled memory for its first stream only', () => {
+  const bench = new Bench();
+  const responses = bench
+    .behind(
+      Array.from({ length: 100 }, () => 'v'.repeat(1000)),
+      true,
+    )
+    .flat();
+  expect(responses.map((response) => bench.encoder.history(response) !== undefined)).toEqual([true, false]);
+});
+
+test('a kept body is not used in a later term', () => {
+  const header = { ...HEADER };
+  const encoder = new ResponseEncoder(header, FRAGMENT_BYTES_MAX);
+  const terms = new Bench().told('v', [PLAIN_ONE, PLAIN_ONE]).map((response) => {
+    const [body = []] = encoder.body(response);
+    header.term++;
+    return Number(pb.WatchResponse.decode(joined(body)).header?.raft_term);
+  });
+  expect(terms).toEqual([3, 4]);
 });
 
 test('each put has its own content', () => {

@@ -1,0 +1,53 @@
+/**
+ * Keeps the applier from queueing events faster than the member can send them.
+ *
+ * Telling a watcher costs much less than sending to it. Under a flood of writes the channels of all streams would fill,
+ * though their clients read. Each watcher would then read history by itself, which costs several times as much.
+ *
+ * Only streams that wait for their turn count, not those whose client is slow. So the applier waits for the member's
+ * own work, never for a client.
+ */
+
+import type { Clock } from '../base/index.ts';
+import { BACKLOG_EVENTS_MIN, BACKLOG_EVENTS_PER_STREAM, BACKLOG_WAIT_MS_MAX } from './limits.ts';
+
+export interface Paced {
+  /** Events that synced watchers were told, and events that were sent. Both are counted since the start. */
+  told(): number;
+  sent(): number;
+  /** Streams that wait for their turn to send. */
+  waiting(): number;
+}
+
+export class Pace {
+  readonly #clock: Clock;
+  readonly #paced: Paced;
+  /** The part of `told - sent` that is not waited for: events of slow clients, dropped ones, and history. */
+  #excused = 0;
+
+  constructor(clock: Clock, paced: Paced) {
+    this.#clock = clock;
+    this.#paced = paced;
+  }
+
+  /** A promise if too many events wait to be sent. It resolves when they are few enough, or after a limit. */
+  pressure(): Promise<void> | undefined {
+    return this.#excess() > 0 ? this.#untilSent() : undefined;
+  }
+
+  async #untilSent(): Promise<void> {
+    const clock = this.#clock;
+    const latest = clock.now() + BACKLOG_WAIT_MS_MAX;
+    while (this.#excess() > 0 && clock.now() < latest) await new Promise<void>((next) => void clock.after(0, next));
+    // Later revisions wait only for the events that they add.
+    const excess = this.#excess();
+    this.#excused += Math.max(0, excess);
+  }
+
+  #excess(): number {
+    const unsent = this.#paced.told() - this.#paced.sent();
+    const waiting = this.#paced.waiting();
+    if (waiting === 0 || unsent < this.#excused) this.#excused = unsent;
+    return unsent - this.#excused - Math.max(BACKLOG_EVENTS_MIN, waiting * BACKLOG_EVENTS_PER_STREAM);
+  }
+}

@@ -1,0 +1,94 @@
+/** When the applier waits for events to be sent, and for how long. */
+
+import { setImmediate as turn } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import {
+  BACKLOG_EVENTS_MIN,
+  BACKLOG_EVENTS_PER_STREAM,
+  BACKLOG_WAIT_MS_MAX,
+  PLAIN,
+  WatchableStore,
+} from '../../src/watch/index.ts';
+import { Pace } from '../../src/watch/pace.ts';
+import { FakeHistory } from './fake-history.ts';
+import { FiniteClock } from './finite-clock.ts';
+
+class Bench {
+  told = 0;
+  sent = 0;
+  waiting = 1;
+  readonly clock = new FiniteClock(1);
+  readonly pace = new Pace(this.clock, { told: () => this.told, sent: () => this.sent, waiting: () => this.waiting });
+
+  /** The milliseconds that the applier waits, if so many events are sent in each. */
+  async waitedMs(sentPerMs: number): Promise<number> {
+    const begun = this.clock.now();
+    const pressure = this.pace.pressure()?.then(() => 'over');
+    if (pressure === undefined) return 0;
+    while ((await Promise.race([pressure, turn()])) !== 'over') {
+      this.sent += sentPerMs;
+      this.clock.advance(1);
+    }
+    return this.clock.now() - begun;
+  }
+}
+
+test('the applier waits until the events beyond the limit are sent', async () => {
+  const bench = new Bench();
+  bench.told = BACKLOG_EVENTS_MIN;
+  expect(await bench.waitedMs(100)).toBe(0);
+  bench.told += 500;
+  expect(await bench.waitedMs(100)).toBe(5);
+});
+
+test('the limit grows with the streams that wait', async () => {
+  const bench = new Bench();
+  bench.waiting = 1000;
+  bench.told = 1000 * BACKLOG_EVENTS_PER_STREAM + 200;
+  expect(await bench.waitedMs(100)).toBe(2);
+});
+
+test('a revision with very many watchers delays one slice, and later slices wait only for what they add', async () => {
+  const bench = new Bench();
+  bench.told = 1_000_000;
+  expect(await bench.waitedMs(100)).toBe(BACKLOG_WAIT_MS_MAX);
+  expect(await bench.waitedMs(100)).toBe(0);
+  bench.told += 300;
+  expect(await bench.waitedMs(100)).toBe(3);
+});
+
+test('events for clients that do not read are not waited for', async () => {
+  const bench = new Bench();
+  bench.told = 1_000_000;
+  bench.waiting = 0;
+  expect(await bench.waitedMs(0)).toBe(0);
+  bench.waiting = 1;
+  bench.told += 100;
+  expect(await bench.waitedMs(0)).toBe(0);
+});
+
+test('history that was sent does not raise the limit', async () => {
+  const bench = new Bench();
+  bench.sent = 1_000_000;
+  expect(await bench.waitedMs(100)).toBe(0);
+  bench.told += BACKLOG_EVENTS_MIN + 100;
+  expect(await bench.waitedMs(100)).toBe(1);
+});
+
+test('a store counts an event for each of its watchers, until it is taken', () => {
+  const history = new FakeHistory();
+  const store = new WatchableStore(history, new FiniteClock(1));
+  store.sendTurns = { given: 0, wanted: 1 };
+  const stream = store.newWatchStream({ peer: '', user: '', readable() {} });
+  const watchers = 1024;
+  for (let id = 1; id <= watchers; id++) {
+    stream.watch({ id, range: { key: 'k', end: undefined }, startRev: 0, options: PLAIN });
+  }
+  const put = (): boolean => store.notify(store.rev() + 1, history.apply([{ type: 'put', key: 'k', value: 'v' }]));
+  for (let i = 0; i < BACKLOG_EVENTS_MIN / watchers; i++) put();
+  expect(store.pressure()).toBeUndefined();
+  put();
+  expect(store.pressure()).toBeInstanceOf(Promise);
+  stream.take();
+  expect(store.pressure()).toBeUndefined();
+});
