@@ -19,7 +19,7 @@ import { decodeInternalRequest, encodeConfiguration, ProtocolError } from '../co
 import { type Applied, decodeMembershipChange, type MachineRequest } from '../machine/index.ts';
 import type { CompactionJob } from '../mvcc/index.ts';
 import type { Entry, Position } from '../raft/index.ts';
-import type { WatchableStore } from '../watch/index.ts';
+import type { Pace, WatchableStore } from '../watch/index.ts';
 import type { AppliedState } from './applied-state.ts';
 import { IndexWaiters } from './index-waiters.ts';
 import { machineRequest } from './machine-request.ts';
@@ -33,7 +33,8 @@ const SLICE_ENTRIES_MAX = 256;
 export interface ApplierOptions {
   readonly clock: Clock;
   readonly state: AppliedState;
-  readonly watchers: Pick<WatchableStore, 'collect' | 'tellCollected' | 'onceTold' | 'pressure'>;
+  readonly watchers: Pick<WatchableStore, 'collect' | 'tellCollected' | 'onceTold'>;
+  readonly pace: Pick<Pace, 'hasBacklog' | 'onceSent'>;
   /** May have decoded an entry's request already, and receives its outcome. */
   readonly proposals: Pick<Proposer, 'own' | 'settle'>;
   /** Starts the removal that a compaction asks for; resolves when it is done. */
@@ -148,8 +149,10 @@ export class Applier {
         if (this.#long !== undefined && !this.#isOver) await this.#applyLong(this.#long);
         if (!this.#allTold) await this.#untilAllTold();
         if (this.#isOver) break;
-        const pressure = this.#options.state.backend.pressure() ?? this.#options.watchers.pressure();
+        const { state, pace } = this.#options;
+        const pressure = state.backend.pressure();
         if (pressure !== undefined) await this.#unlessReplaced(pressure);
+        else if (pace.hasBacklog()) await new Promise<void>((sent) => pace.onceSent(sent));
         else if (this.#queue.length > 0) await nextTurn(this.#options.clock);
       }
     } catch (error) {

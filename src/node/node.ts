@@ -470,6 +470,7 @@ export class Node implements Member, LogOwner {
       clock,
       state,
       watchers: watchable,
+      pace: watchable.pace,
       proposals: this.#proposer,
       compact: (job) => this.#compactor.run(job),
       observe: (request, seconds, ok) => this.#observe(request, seconds, ok),

@@ -4,6 +4,7 @@ export { WATCH_DELAY_BOUNDS_MS, type WatchDelays } from './delays.ts';
 export type { ReplicaDescription, WatcherDescription } from './describe.ts';
 export type { WatchGauges } from './gauges.ts';
 export * from './limits.ts';
+export type { Pace } from './pace.ts';
 export { SharedEvent } from './shared-event.ts';
 export { ALL_WATCHERS, type WatchResponse, watchIdOf } from './watch-response.ts';
 export {

@@ -30,18 +30,23 @@ export class Pace {
     this.#paced = paced;
   }
 
-  /** A promise if too many events wait to be sent. It resolves when they are few enough, or after a limit. */
-  pressure(): Promise<void> | undefined {
-    return this.#excess() > 0 ? this.#untilSent() : undefined;
+  /** Whether too many events wait to be sent. */
+  hasBacklog(): boolean {
+    return this.#excess() > 0;
   }
 
-  async #untilSent(): Promise<void> {
+  /** Calls `done` in a later turn: when few enough events wait, or after a limit. */
+  onceSent(done: () => void): void {
     const clock = this.#clock;
     const latest = clock.now() + BACKLOG_WAIT_MS_MAX;
-    while (this.#excess() > 0 && clock.now() < latest) await new Promise<void>((next) => void clock.after(0, next));
-    // Later revisions wait only for the events that they add.
-    const excess = this.#excess();
-    this.#excused += Math.max(0, excess);
+    const look = (): void => {
+      const excess = this.#excess();
+      if (excess > 0 && clock.now() < latest) return void clock.after(0, look);
+      // Later revisions wait only for the events that they add.
+      this.#excused += Math.max(0, excess);
+      return done();
+    };
+    clock.after(0, look);
   }
 
   #excess(): number {

@@ -1,6 +1,6 @@
 /**
- * Revisions in a row that the same watchers are told of, each with one event. They are told together, so a watcher costs
- * as much for sixteen puts as for one:
+ * Revisions in a row that the same watchers are told of, each with one event. They are told together, so a watcher
+ * costs as much for sixteen puts as for one:
  *
  *     5: put a   6: put b   7: put x   8: put a      watchers of [a, c) are told [5, 6, 8]; nobody watches x
  *

@@ -67,13 +67,14 @@ export class WatchableStore implements Watchable {
   readonly gathering: Gathering = new Gathering();
   /** Added to by whoever sends. */
   readonly delays: WatchDelays = new WatchDelays();
+  /** Asked by whoever applies. */
+  readonly pace: Pace;
   /** Set by whoever sends. */
   sendTurns: SendTurns = { given: 0, wanted: 0 };
   readonly #history: History;
   readonly #clock: Clock;
   readonly #placement: Placement;
   readonly #tellings: Tellings;
-  readonly #pace: Pace;
   readonly #requests: ProgressRequests;
   readonly #syncing: Syncing;
   readonly #syncLoop: SyncLoop;
@@ -93,7 +94,7 @@ export class WatchableStore implements Watchable {
     this.#limits = limits;
     this.#placement = new Placement(clock, history.currentRevision);
     this.#tellings = new Tellings(this.#placement, history, limits);
-    this.#pace = new Pace(clock, {
+    this.pace = new Pace(clock, {
       told: () => this.#tellings.told,
       sent: () => this.gauges.eventsTotal,
       waiting: () => this.sendTurns.wanted - this.sendTurns.given,
@@ -165,11 +166,6 @@ export class WatchableStore implements Watchable {
   onceTold(done: () => void): void {
     if (this.#unfinished === undefined) done();
     else this.#unfinished.done = done;
-  }
-
-  /** A promise if the next revisions should wait until more events are sent (pace.ts). */
-  pressure(): Promise<void> | undefined {
-    return this.#pace.pressure();
   }
 
   /**

@@ -62,8 +62,8 @@ class Bench {
     collect: (_revision: number): boolean => true,
     tellCollected: (): boolean => true,
     onceTold: (done: () => void): void => done(),
-    pressure: (): Promise<void> | undefined => undefined,
   };
+  readonly pace = { hasBacklog: (): boolean => false, onceSent: (done: () => void): void => done() };
 
   private constructor(clock: SimulatedClock, table: MemoryTable, backend: RecordBackend, state: AppliedState) {
     this.clock = clock;
@@ -74,6 +74,7 @@ class Bench {
       clock: this.clock,
       state,
       watchers: this.watchers,
+      pace: this.pace,
       proposals: { own: () => undefined, settle: (id) => void this.settled.push(id) },
       compact: () => Promise.resolve(),
       observe: () => undefined,
@@ -274,7 +275,8 @@ test('a long entry begins after all watchers have been told of the entries befor
 test('the next slice waits while too many events are still to be sent', async () => {
   const bench = await Bench.open();
   let sent: (() => void) | undefined;
-  bench.watchers.pressure = () => new Promise((resolve) => (sent = resolve));
+  bench.pace.hasBacklog = () => true;
+  bench.pace.onceSent = (done) => void (sent = done);
   bench.applier.committed([put(1)]);
   bench.applier.committed([put(2)]);
   await bench.turns(3);

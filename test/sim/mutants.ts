@@ -297,7 +297,7 @@ export const MUTANTS: readonly Mutant[] = [
     'victim-reads-batch-again',
     'a victim keeps its cursor before the batch that it holds',
     'watch/placement.ts',
-    '    stream.unsentBytes += bytes;\n    watcher.minRev = revision + 1;',
+    '    stream.unsentBytes += bytes;\n    watcher.minRev = events.lastRevision + 1;',
     '    stream.unsentBytes += bytes;',
   ),
   mutant(

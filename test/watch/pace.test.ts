@@ -1,7 +1,6 @@
 /** When the applier waits for events to be sent, and for how long. */
 
-import { setImmediate as turn } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   BACKLOG_EVENTS_MIN,
   BACKLOG_EVENTS_PER_STREAM,
@@ -21,11 +20,12 @@ class Bench {
   readonly pace = new Pace(this.clock, { told: () => this.told, sent: () => this.sent, waiting: () => this.waiting });
 
   /** The milliseconds that the applier waits, if so many events are sent in each. */
-  async waitedMs(sentPerMs: number): Promise<number> {
+  waitedMs(sentPerMs: number): number {
+    if (!this.pace.hasBacklog()) return 0;
     const begun = this.clock.now();
-    const pressure = this.pace.pressure()?.then(() => 'over');
-    if (pressure === undefined) return 0;
-    while ((await Promise.race([pressure, turn()])) !== 'over') {
+    const done = vi.fn<() => void>();
+    this.pace.onceSent(done);
+    while (done.mock.calls.length === 0) {
       this.sent += sentPerMs;
       this.clock.advance(1);
     }
@@ -33,46 +33,46 @@ class Bench {
   }
 }
 
-test('the applier waits until the events beyond the limit are sent', async () => {
+test('the applier waits until the events beyond the limit are sent', () => {
   const bench = new Bench();
   bench.told = BACKLOG_EVENTS_MIN;
-  expect(await bench.waitedMs(100)).toBe(0);
+  expect(bench.waitedMs(100)).toBe(0);
   bench.told += 500;
-  expect(await bench.waitedMs(100)).toBe(5);
+  expect(bench.waitedMs(100)).toBe(5);
 });
 
-test('the limit grows with the streams that wait', async () => {
+test('the limit grows with the streams that wait', () => {
   const bench = new Bench();
   bench.waiting = 1000;
   bench.told = 1000 * BACKLOG_EVENTS_PER_STREAM + 200;
-  expect(await bench.waitedMs(100)).toBe(2);
+  expect(bench.waitedMs(100)).toBe(2);
 });
 
-test('a revision with very many watchers delays one slice, and later slices wait only for what they add', async () => {
+test('a revision with very many watchers delays one slice, and later slices wait only for what they add', () => {
   const bench = new Bench();
   bench.told = 1_000_000;
-  expect(await bench.waitedMs(100)).toBe(BACKLOG_WAIT_MS_MAX);
-  expect(await bench.waitedMs(100)).toBe(0);
+  expect(bench.waitedMs(100)).toBe(BACKLOG_WAIT_MS_MAX);
+  expect(bench.waitedMs(100)).toBe(0);
   bench.told += 300;
-  expect(await bench.waitedMs(100)).toBe(3);
+  expect(bench.waitedMs(100)).toBe(3);
 });
 
-test('events for clients that do not read are not waited for', async () => {
+test('events for clients that do not read are not waited for', () => {
   const bench = new Bench();
   bench.told = 1_000_000;
   bench.waiting = 0;
-  expect(await bench.waitedMs(0)).toBe(0);
+  expect(bench.waitedMs(0)).toBe(0);
   bench.waiting = 1;
   bench.told += 100;
-  expect(await bench.waitedMs(0)).toBe(0);
+  expect(bench.waitedMs(0)).toBe(0);
 });
 
-test('history that was sent does not raise the limit', async () => {
+test('history that was sent does not raise the limit', () => {
   const bench = new Bench();
   bench.sent = 1_000_000;
-  expect(await bench.waitedMs(100)).toBe(0);
+  expect(bench.waitedMs(100)).toBe(0);
   bench.told += BACKLOG_EVENTS_MIN + 100;
-  expect(await bench.waitedMs(100)).toBe(1);
+  expect(bench.waitedMs(100)).toBe(1);
 });
 
 test('a store counts an event for each of its watchers, until it is taken', () => {
@@ -86,9 +86,9 @@ test('a store counts an event for each of its watchers, until it is taken', () =
   }
   const put = (): boolean => store.notify(store.rev() + 1, history.apply([{ type: 'put', key: 'k', value: 'v' }]));
   for (let i = 0; i < BACKLOG_EVENTS_MIN / watchers; i++) put();
-  expect(store.pressure()).toBeUndefined();
+  expect(store.pace.hasBacklog()).toBe(false);
   put();
-  expect(store.pressure()).toBeInstanceOf(Promise);
+  expect(store.pace.hasBacklog()).toBe(true);
   stream.take();
-  expect(store.pressure()).toBeUndefined();
+  expect(store.pace.hasBacklog()).toBe(false);
 });

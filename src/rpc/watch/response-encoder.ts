@@ -4,8 +4,8 @@
  *     [ header ] [ event ] [ event ] ... [ watch_id ]
  *     '------------- the body ---------'
  *
- * A put is sent to many streams, one after the other, so recent bodies are kept. Another response then costs only
- * its watch_id, and most have none (0 is left out). A large response is encoded in steps (large-events.ts). A watcher that
+ * A put is sent to many streams, one after the other, so recent bodies are kept. Another response then costs only its
+ * watch_id, and most have none (0 is left out). A large response is encoded in steps (large-events.ts). A watcher that
  * asked for fragments gets them: they are divided between events, and all but the last are marked.
  *
  * A batch of history is up to a thousand events, mostly for one watcher. It is written to pooled memory, and not kept.
