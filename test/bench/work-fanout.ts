@@ -1,7 +1,8 @@
 /**
  * Events to many: a thousand watchers of one key, as a thousand streams, as ten on each of a hundred streams, as a
  * hundred on each of ten; values of 300 bytes; the next put when the last is answered, then eight puts in flight. A put
- * of these is a thousand events. After each run all watchers must have received all events.
+ * of these is a thousand events. With 64 in flight, puts come faster than a server can send their events. After each
+ * run all watchers must have received all events.
  *
  * The last two works are no race but an everyday load (open loop): what delay has an event when the server is not busy?
  */
@@ -18,8 +19,16 @@ const WATCHERS = 1000;
 const CONNECTIONS = 10;
 const VALUE_BYTES = 300;
 
-const STREAMS = [1000, 100, 10] as const;
-const PUTS_IN_FLIGHT = [1, 8] as const;
+/** Streams, and puts in flight. */
+const LOADS = [
+  [1000, 1],
+  [1000, 8],
+  [1000, 64],
+  [100, 1],
+  [100, 8],
+  [10, 1],
+  [10, 8],
+] as const;
 /** The wanted rates as multiples of etcd's, by streams and puts in flight. */
 const GOALS: Readonly<Record<string, number>> = { '1000/1': 10, '1000/8': 15, '10/1': 8, '10/8': 8 };
 
@@ -29,18 +38,16 @@ export const fanout: Work = {
   run(stage) {
     return stage.withServer(async (server) => {
       const measured: Measured[] = [];
-      for (const streams of variants(stage, STREAMS)) {
-        for (const putsInFlight of variants(stage, PUTS_IN_FLIGHT)) {
-          const name = `1000 watchers on ${streams} streams, ${putsInFlight} ${putsInFlight === 1 ? 'put' : 'puts'} in flight`;
-          const result = await watch(stage, server, streams, ['fanout'], { putsInFlight });
-          measured.push(
-            more(`events, ${name}`, '1/s', result.eventsPerSecond, GOALS[`${streams}/${putsInFlight}`]),
-            aside(less(`delay p50, ${name}`, 'ms', result.delayP50Ms)),
-            less(`delay p99, ${name}`, 'ms', result.delayP99Ms),
-            aside(less(`server's processor time for each event, ${name}`, 'us', result.serverUsPerEvent)),
-            aside(plain(`client busy, ${name}`, 'of a processor', result.clientBusy)),
-          );
-        }
+      for (const [streams, putsInFlight] of variants(stage, LOADS)) {
+        const name = `1000 watchers on ${streams} streams, ${putsInFlight} ${putsInFlight === 1 ? 'put' : 'puts'} in flight`;
+        const result = await watch(stage, server, streams, ['fanout'], { putsInFlight });
+        measured.push(
+          more(`events, ${name}`, '1/s', result.eventsPerSecond, GOALS[`${streams}/${putsInFlight}`]),
+          aside(less(`delay p50, ${name}`, 'ms', result.delayP50Ms)),
+          less(`delay p99, ${name}`, 'ms', result.delayP99Ms),
+          aside(less(`server's processor time for each event, ${name}`, 'us', result.serverUsPerEvent)),
+          aside(plain(`client busy, ${name}`, 'of a processor', result.clientBusy)),
+        );
       }
       return [...measured, ...(await eventLoopHold(server, 'fanout'))];
     });
