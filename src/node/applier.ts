@@ -34,7 +34,7 @@ export interface ApplierOptions {
   readonly clock: Clock;
   readonly state: AppliedState;
   readonly watchers: Pick<WatchableStore, 'collect' | 'tellCollected' | 'onceTold'>;
-  readonly pace: Pick<Pace, 'hasBacklog' | 'onceSent'>;
+  readonly pace: Pick<Pace, 'shouldWait' | 'onceSent'>;
   /** May have decoded an entry's request already, and receives its outcome. */
   readonly proposals: Pick<Proposer, 'own' | 'settle'>;
   /** Starts the removal that a compaction asks for; resolves when it is done. */
@@ -149,11 +149,8 @@ export class Applier {
         if (this.#long !== undefined && !this.#isOver) await this.#applyLong(this.#long);
         if (!this.#allTold) await this.#untilAllTold();
         if (this.#isOver) break;
-        const { state, pace } = this.#options;
-        const pressure = state.backend.pressure();
-        if (pressure !== undefined) await this.#unlessReplaced(pressure);
-        else if (pace.hasBacklog()) await new Promise<void>((sent) => pace.onceSent(sent));
-        else if (this.#queue.length > 0) await nextTurn(this.#options.clock);
+        const pause = this.#pause();
+        if (pause !== undefined) await pause;
       }
     } catch (error) {
       this.#isOver = true;
@@ -161,6 +158,16 @@ export class Applier {
     } finally {
       this.#running = false;
     }
+  }
+
+  /** What the next slice waits for: room in the store, events that are still to be sent, or the next turn. */
+  #pause(): Promise<void> | undefined {
+    const { clock, state, pace } = this.#options;
+    const pressure = state.backend.pressure();
+    if (pressure !== undefined) return this.#unlessReplaced(pressure);
+    if (pace.shouldWait(this.#index, this.#index + this.#queue.length))
+      return new Promise((sent) => pace.onceSent(sent));
+    return this.#queue.length > 0 ? nextTurn(clock) : undefined;
   }
 
   /**

@@ -37,6 +37,9 @@ export const BACKLOG_EVENTS_MIN = 16_384;
 /** How long the applier waits after one slice. One put to a million watchers takes seconds to send. */
 export const BACKLOG_WAIT_MS_MAX = 50;
 
+/** The applier does not wait while it has an entry that it has held back for this long. */
+export const LAG_MS_MAX = 100;
+
 /** A stream with victims reports room when its channel has drained to this many responses. */
 export const CHANNEL_RESPONSES_LOW = 64;
 

@@ -6,10 +6,13 @@
  *
  * Only streams that wait for their turn count, not those whose client is slow. So the applier waits for the member's
  * own work, never for a client.
+ *
+ * Waiting slows down clients that write through this member, but not a leader elsewhere. Reads need the entries, too.
+ * So the applier stops waiting when its entries get old, and watchers fall behind in its place.
  */
 
 import type { Clock } from '../base/index.ts';
-import { BACKLOG_EVENTS_MIN, BACKLOG_EVENTS_PER_STREAM, BACKLOG_WAIT_MS_MAX } from './limits.ts';
+import { BACKLOG_EVENTS_MIN, BACKLOG_EVENTS_PER_STREAM, BACKLOG_WAIT_MS_MAX, LAG_MS_MAX } from './limits.ts';
 
 export interface Paced {
   /** Events that synced watchers were told, and events that were sent. Both are counted since the start. */
@@ -24,15 +27,21 @@ export class Pace {
   readonly #paced: Paced;
   /** The part of `told - sent` that is not waited for: events of slow clients, dropped ones, and history. */
   #excused = 0;
+  /** The entries up to `index` have been held back since that time. Unset once they are applied. */
+  #held: { readonly index: number; readonly since: number } | undefined = undefined;
 
   constructor(clock: Clock, paced: Paced) {
     this.#clock = clock;
     this.#paced = paced;
   }
 
-  /** Whether too many events wait to be sent. */
-  hasBacklog(): boolean {
-    return this.#excess() > 0;
+  /** Whether the applier should wait before its next slice. The arguments are indexes of the log. */
+  shouldWait(applied: number, committed: number): boolean {
+    if (this.#held !== undefined && applied >= this.#held.index) this.#held = undefined;
+    if (this.#excess() <= 0) return false;
+    const now = this.#clock.now();
+    this.#held ??= { index: committed, since: now };
+    return now - this.#held.since < LAG_MS_MAX;
   }
 
   /** Calls `done` in a later turn: when few enough events wait, or after a limit. */

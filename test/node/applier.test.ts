@@ -1,6 +1,6 @@
 /** What the applier waits for, and what does not have to wait for it. */
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NOBODY } from '../../src/auth/index.ts';
 import { bytesOf } from '../../src/base/index.ts';
 import { encodeInternalRequest } from '../../src/codec/index.ts';
@@ -63,7 +63,10 @@ class Bench {
     tellCollected: (): boolean => true,
     onceTold: (done: () => void): void => done(),
   };
-  readonly pace = { hasBacklog: (): boolean => false, onceSent: (done: () => void): void => done() };
+  readonly pace = {
+    shouldWait: (_applied: number, _committed: number): boolean => false,
+    onceSent: (done: () => void): void => done(),
+  };
 
   private constructor(clock: SimulatedClock, table: MemoryTable, backend: RecordBackend, state: AppliedState) {
     this.clock = clock;
@@ -275,7 +278,7 @@ test('a long entry begins after all watchers have been told of the entries befor
 test('the next slice waits while too many events are still to be sent', async () => {
   const bench = await Bench.open();
   let sent: (() => void) | undefined;
-  bench.pace.hasBacklog = () => true;
+  bench.pace.shouldWait = () => true;
   bench.pace.onceSent = (done) => void (sent = done);
   bench.applier.committed([put(1)]);
   bench.applier.committed([put(2)]);
@@ -284,6 +287,18 @@ test('the next slice waits while too many events are still to be sent', async ()
   sent?.();
   await bench.turns(3);
   expect(bench.settled).toEqual([1, 2]);
+});
+
+test('the pace hears how far the applier is behind', async () => {
+  const bench = await Bench.open();
+  const asked = vi.spyOn(bench.pace, 'shouldWait');
+  bench.watchers.collect = (revision) => revision !== 3;
+  bench.applier.committed([put(1), put(2), put(3), put(4), put(5)]);
+  await bench.turns(3);
+  expect(asked.mock.calls).toEqual([
+    [2, 5],
+    [5, 5],
+  ]);
 });
 
 test('an entry with an unreadable request is skipped, because it would end every member', async () => {

@@ -5,6 +5,7 @@ import {
   BACKLOG_EVENTS_MIN,
   BACKLOG_EVENTS_PER_STREAM,
   BACKLOG_WAIT_MS_MAX,
+  LAG_MS_MAX,
   PLAIN,
   WatchableStore,
 } from '../../src/watch/index.ts';
@@ -16,12 +17,14 @@ class Bench {
   told = 0;
   sent = 0;
   waiting = 1;
+  applied = 0;
+  committed = 0;
   readonly clock = new FiniteClock(1);
   readonly pace = new Pace(this.clock, { told: () => this.told, sent: () => this.sent, waiting: () => this.waiting });
 
   /** The milliseconds that the applier waits, if so many events are sent in each. */
   waitedMs(sentPerMs: number): number {
-    if (!this.pace.hasBacklog()) return 0;
+    if (!this.pace.shouldWait(this.applied, this.committed)) return 0;
     const begun = this.clock.now();
     const done = vi.fn<() => void>();
     this.pace.onceSent(done);
@@ -57,6 +60,21 @@ test('a revision with very many watchers delays one slice, and later slices wait
   expect(bench.waitedMs(100)).toBe(3);
 });
 
+test('entries that were held back for long are applied without waiting', () => {
+  const bench = new Bench();
+  bench.told = BACKLOG_EVENTS_MIN;
+  bench.committed = 10;
+  const waits = Array.from({ length: 10 }, () => {
+    bench.applied++;
+    bench.told += 100;
+    return bench.waitedMs(4);
+  });
+  const slices = LAG_MS_MAX / 25;
+  expect(waits.slice(0, 9)).toEqual(Array.from({ length: 9 }, (_, slice) => (slice < slices ? 25 : 0)));
+  // It has caught up, so it may wait again.
+  expect(waits[9]).toBe(BACKLOG_WAIT_MS_MAX);
+});
+
 test('events for clients that do not read are not waited for', () => {
   const bench = new Bench();
   bench.told = 1_000_000;
@@ -86,9 +104,9 @@ test('a store counts an event for each of its watchers, until it is taken', () =
   }
   const put = (): boolean => store.notify(store.rev() + 1, history.apply([{ type: 'put', key: 'k', value: 'v' }]));
   for (let i = 0; i < BACKLOG_EVENTS_MIN / watchers; i++) put();
-  expect(store.pace.hasBacklog()).toBe(false);
+  expect(store.pace.shouldWait(0, 0)).toBe(false);
   put();
-  expect(store.pace.hasBacklog()).toBe(true);
+  expect(store.pace.shouldWait(0, 0)).toBe(true);
   stream.take();
-  expect(store.pace.hasBacklog()).toBe(false);
+  expect(store.pace.shouldWait(0, 0)).toBe(false);
 });
