@@ -165,8 +165,8 @@ export class Applier {
     const { clock, state, pace } = this.#options;
     const pressure = state.backend.pressure();
     if (pressure !== undefined) return this.#unlessReplaced(pressure);
-    if (pace.shouldWait(this.#index, this.#index + this.#queue.length))
-      return new Promise((sent) => pace.onceSent(sent));
+    const committed = this.#index + this.#queue.length;
+    if (pace.shouldWait(this.#index, committed)) return new Promise((sent) => pace.onceSent(sent));
     return this.#queue.length > 0 ? nextTurn(clock) : undefined;
   }
 

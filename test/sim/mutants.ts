@@ -285,7 +285,7 @@ export const MUTANTS: readonly Mutant[] = [
     '',
   ),
   mutant(
-    1,
+    4,
     'victim-forgets-batch',
     'a victim forgets the batch that did not fit',
     'watch/move-victims.ts',
@@ -357,7 +357,7 @@ export const MUTANTS: readonly Mutant[] = [
     '',
   ),
   mutant(
-    4,
+    1,
     'window-ends-one-late',
     'a pass that ends early counts the revision that it did not read',
     'watch/sync-window.ts',
