@@ -1,6 +1,6 @@
 /**
  * A cache for results that are wanted many times in a short while, and cheap to make once more. When it is full, it
- * forgets everything: that costs nothing for a lookup, unlike an order of use.
+ * forgets everything. So a lookup need not update a list, as it must in an LRU cache.
  */
 
 export class Recent<K, V> {

@@ -6,10 +6,11 @@
  *                       -> backend.commit: their writes and the applied index, in one batch
  *                       -> the proposals that waited for them, the reads that waited for the index
  *
- * A revision may have more watchers than can be told in one turn. Then the slice ends with that revision, and the next
- * slice waits until all watchers are told. An entry that takes longer than a turn (deleting a hundred thousand keys) is
- * applied alone, in steps. Others read the store as it was before the entry, and nothing is written to the disk until
- * the entry is complete.
+ * A revision may have more watchers than can be told in one turn. Then the slice ends, and the next one waits until
+ * all watchers are told. It also waits while too many events are still to be sent (watch/pace.ts).
+ *
+ * An entry that takes longer than a turn (deleting a hundred thousand keys) is applied alone, in steps. Others read the
+ * store as it was before the entry, and nothing is written to the disk until the entry is complete.
  *
  * Outcomes are reported only after the slice's batch is closed, so a client that hears of a write also finds it.
  */

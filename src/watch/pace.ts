@@ -8,7 +8,7 @@
  * own work, never for a client.
  *
  * Waiting slows down clients that write through this member, but not a leader elsewhere. Reads need the entries, too.
- * So the applier stops waiting when its entries get old, and watchers fall behind in its place.
+ * So the applier stops waiting when its entries get old, and lets the watchers fall behind.
  */
 
 import type { Clock } from '../base/index.ts';

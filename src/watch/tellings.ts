@@ -1,8 +1,10 @@
 /**
  * The revisions that synced watchers are still to be told of, in order.
  *
- *     collect(5) collect(6) collect(7)          collect(8)               finish()
- *     run [5]    run [5 6]  tell [5 6], run [7]  tell [7], tell 8: a txn  nothing is left
+ *     collect(5: put a)    the run is [5]
+ *     collect(6: put a)    the run is [5 6]
+ *     collect(7: put b)    b has other watchers: [5 6] is told, and the run is [7]
+ *     finish()             [7] is told
  *
  * All that is told up to finish() shares one allowance. When that is used up, the rest waits here for goOn().
  */

@@ -5,8 +5,8 @@
  *                                            |      no room -> victim -> moveVictims, when there is
  *     history -------> syncWatchers ---------+--> unsynced watchers: in batches, until they are synced
  *
- * A revision with more watchers or events than one turn has time for is told in slices. The next revision is applied
- * after the last slice, and bookmarks asked for meanwhile wait as well.
+ * A revision with more watchers or events than one turn has time for is told in slices. The applier waits for the
+ * last slice, and so do bookmarks that are asked for meanwhile.
  *
  * Nothing here waits for a client. A slow client costs its own stream's channel and a look now and then.
  */
