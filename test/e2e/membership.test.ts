@@ -91,6 +91,8 @@ async function transcript(server: string | undefined): Promise<readonly string[]
   );
   told.push(`promoted: ${await patiently(session, `member promote ${id.toString(16)}`, /in sync with leader/)}`);
   told.push(`once more: ${await session(`member promote ${id.toString(16)}`)}`);
+  // A learner can be promoted before it has published its name. Until then it counts as not started, not as away.
+  await expect.poll(async () => (await client.memberList()).members.map(({ name }) => name)).toContain(learner);
   await cluster.kill(learner);
   // Three voters of four are there: one may go, and then no other whose going would leave one of two.
   const [bystander = '', leads = ''] = await rolesOf(cluster, learner);
