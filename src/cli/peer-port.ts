@@ -51,6 +51,7 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwor
     storeFormat: BACKEND_FORMAT,
     hasEmptyLog: () => end.hasEmptyLog?.() === true,
     excluded: (why) => end.excluded?.(why),
+    reportDown: (peer, isDown) => end.reportDown?.(peer, isDown),
   });
   const port = await ClientPort.make({
     wire: config.wire,

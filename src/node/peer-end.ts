@@ -54,6 +54,7 @@ export function peerEnd(parts: PeerEndParts): PeerEnd {
       node()?.peers.met(peer);
       node()?.log.met(peer.id);
     },
+    reportDown: (peer, isDown) => node()?.log.reportDown(peer, isDown),
     hasEmptyLog,
     excludes: (peer, emptyLog) => exclusions.why(memberIdOf(peer), emptyLog),
     excluded: (why) => {

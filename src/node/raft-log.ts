@@ -191,6 +191,15 @@ export class RaftLog implements ReplicatedLog {
     this.#pauses.met(member);
   }
 
+  reportDown(member: MemberId, isDown: boolean): void {
+    if (this.#closed) return;
+    this.#guarded(() => {
+      this.#countTicks();
+      this.#raft.reportDown(member, isDown);
+    });
+    this.#askForTurnEnd();
+  }
+
   /**
    * Takes the message of a snapshot whose state has arrived. Resolves when Raft has refused it, or when it is
    * installed.

@@ -35,6 +35,8 @@ export interface GrpcPeersOptions {
   readonly storeFormat?: number;
   /** Called when a peer says that this member is excluded. */
   readonly excluded?: (why: Exclusion) => void;
+  /** See PeerReceiver. */
+  readonly reportDown: (peer: MemberId, isDown: boolean) => void;
 }
 
 /**
@@ -128,9 +130,19 @@ export class GrpcPeers implements PeerTransport {
   // ---- within ----
 
   #link(peer: MemberId, urls: readonly string[]): PeerLink {
-    const { clock, prng, observer, openChannel, excluded = () => undefined } = this.#options;
-    const logger = this.#logger;
-    return new PeerLink({ identity: this.#identity, peer, urls, openChannel, clock, prng, observer, logger, excluded });
+    const { clock, prng, observer, openChannel, excluded, reportDown } = this.#options;
+    return new PeerLink({
+      identity: this.#identity,
+      peer,
+      urls,
+      openChannel,
+      clock,
+      prng,
+      observer,
+      logger: this.#logger,
+      excluded: (why) => excluded?.(why),
+      reportDown: (isDown) => reportDown(peer, isDown),
+    });
   }
 
   #remove(id: MemberId, link: PeerLink): void {

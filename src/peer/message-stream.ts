@@ -17,6 +17,8 @@ export interface StreamProblem {
   readonly text: string;
   /** The peer has refused the stream. */
   readonly refused: boolean;
+  /** The connection was closed, or could not be opened. */
+  readonly isDown?: boolean;
   /** Set if the peer excludes this member for good. */
   readonly exclusion?: Exclusion | undefined;
 }
@@ -39,6 +41,7 @@ export class MessageStream {
         this.#end({
           text: code === Status.ok ? 'the peer has ended the stream' : message,
           refused: code === Status.failedPrecondition,
+          isDown: code === Status.unavailable,
           exclusion: exclusionOf(code),
         }),
     });

@@ -45,6 +45,8 @@ export interface PeerLinkOptions {
   readonly observer: PeerObserver;
   /** The peer says that this member is excluded. */
   readonly excluded: (why: Exclusion) => void;
+  /** Called at each change. */
+  readonly reportDown: (isDown: boolean) => void;
 }
 
 const NO_COST = { urgent: 0, bulk: 0 };
@@ -65,6 +67,8 @@ export class PeerLink {
   #openedAt = 0;
   #stream: MessageStream | undefined;
   #isOpen = false;
+  /** A connection was closed or refused, and none has opened since. */
+  #isDown = false;
   #frameNumber = 0;
   readonly #unacked = new UnackedFrames();
   #lastHeardAt = 0;
@@ -137,6 +141,7 @@ export class PeerLink {
     this.#check?.cancel();
     const { clock, observer, peer } = this.#options;
     observer.forgotten(peer);
+    this.#setDown(false);
     const stream = this.#stream;
     if (stream === undefined || !this.#isOpen) {
       stream?.cut();
@@ -213,6 +218,13 @@ export class PeerLink {
     this.#openedAt = this.#options.clock.now();
     observer.active(peer);
     logger.info('connected to a peer', { peer, url: this.url });
+    this.#setDown(false);
+  }
+
+  #setDown(isDown: boolean): void {
+    if (isDown === this.#isDown) return;
+    this.#isDown = isDown;
+    this.#options.reportDown(isDown);
   }
 
   #ended(problem: StreamProblem): void {
@@ -227,6 +239,7 @@ export class PeerLink {
     if (this.#isOpen && this.#options.clock.now() - this.#openedAt >= RECONNECT_MS_MAX) this.#failuresInARow = 0;
     this.#isOpen = false;
     this.#drop();
+    if (problem.isDown === true) this.#setDown(true);
     const delayMs = Math.min(RECONNECT_MS_MIN * 2 ** this.#failuresInARow, RECONNECT_MS_MAX);
     this.#failuresInARow = Math.min(this.#failuresInARow + 1, 30);
     this.#attempts += 1;

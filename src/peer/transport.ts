@@ -67,6 +67,11 @@ export interface PeerReceiver {
   receive(message: Message): void;
   /** A member of this cluster has connected, and states its peer URLs. Must not throw. */
   met?(peer: PeerAddress): void;
+  /**
+   * The connection to a peer was closed or refused, as when its process has ended. A peer that is only silent is not
+   * down. Called with false when it is connected again, or no peer any more. Must not throw.
+   */
+  reportDown?(peer: MemberId, isDown: boolean): void;
   /** Whether this member's log is empty. Peers are told so first. Must not throw. */
   hasEmptyLog?(): boolean;
   /**

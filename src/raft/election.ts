@@ -8,6 +8,9 @@
  * A pre-vote changes nothing on any member. So a member that was cut off cannot raise the term by campaigning alone. A
  * voter that hears from a leader ignores both kinds of request, unless the leader itself has asked for the election
  * (transfer).
+ *
+ * The election timeout is long because silence proves little. A leader whose process has ended shows more: its
+ * connections close. If it has also missed a heartbeat, its followers stop waiting for it (giveUpOnLeader).
  */
 
 import { membersOf } from './configuration.ts';
@@ -16,6 +19,29 @@ import type { MessageOf } from './message.ts';
 import { voteResult } from './quorum.ts';
 import { beginLeading } from './replication.ts';
 import type { RaftState } from './state.ts';
+
+/** After this many heartbeat intervals of silence, at least one whole interval has passed, whenever the ticks fall. */
+const SILENT_HEARTBEATS = 2;
+/** The ticks of two members differ by up to one. Campaigns that are two apart do not split the vote. */
+const TURN_TICKS = 2;
+
+/**
+ * Called at each tick while the leader is down. Ends its lease, and brings the campaign forward. The voters campaign in
+ * the order of their ids, the first one a tick after the lease has ended, so that it has ended at the others, too:
+ *
+ *     ticks since the leader was heard    1    2            3             5             7
+ *                                              lease ends   first voter   second voter  third voter
+ *
+ * A message from the leader renews the lease. So a follower that is wrong disturbs nobody.
+ */
+export function giveUpOnLeader(state: RaftState): void {
+  const { electionTicks, heartbeatTicks } = state.limits;
+  if (!state.holdsLease || state.electionElapsed < SILENT_HEARTBEATS * heartbeatTicks) return;
+  const before = otherVoters(state).filter((id) => id < state.id && !state.down.has(id));
+  const ticksLeft = Math.min(1 + TURN_TICKS * before.length, state.electionTimeout - state.electionElapsed);
+  state.electionElapsed = electionTicks;
+  state.electionTimeout = electionTicks + ticksLeft;
+}
 
 /** Starts a campaign: asks the others whether they would vote. */
 export function campaign(state: RaftState): void {

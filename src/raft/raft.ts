@@ -22,6 +22,7 @@ import { type Configuration, configurationOf, EMPTY_CONFIGURATION } from './conf
 import {
   awaitsOwnVote,
   campaign,
+  giveUpOnLeader,
   ignoresVote,
   onRequestVote,
   onRequestVoteResponse,
@@ -128,6 +129,7 @@ export class Raft {
     const state = this.#state;
     state.expireForwarded();
     state.electionElapsed++;
+    if (state.isLeaderDown) giveUpOnLeader(state);
     if (state.standing.role === 'leader') {
       this.#tickLeader(state.standing);
     } else if (state.electionElapsed >= state.electionTimeout) {
@@ -147,7 +149,7 @@ export class Raft {
   get idleTicks(): number {
     const { electionElapsed, forwardedProposals, forwardedReads, leader, limits, standing } = this.#state;
     const isIdle = forwardedProposals.size === 0 && forwardedReads.size === 0;
-    if (standing.role !== 'follower' || leader === undefined || !isIdle) return 0;
+    if (standing.role !== 'follower' || leader === undefined || this.#state.isLeaderDown || !isIdle) return 0;
     return Math.max(0, limits.electionTicks - 1 - electionElapsed);
   }
 
@@ -250,6 +252,12 @@ export class Raft {
   reportSnapshot(to: MemberId, arrived: boolean): void {
     const { standing } = this.#state;
     if (standing.role === 'leader') onSnapshotReport(standing, to, arrived);
+  }
+
+  /** The connections to another member are closed or refused, or it can be reached again. Affects only timeouts. */
+  reportDown(member: MemberId, isDown: boolean): void {
+    if (isDown) this.#state.down.add(member);
+    else this.#state.down.delete(member);
   }
 
   /** Returns the index behind which the entries up to `index` have at most `bytesMax`. */

@@ -89,6 +89,8 @@ export class RaftState {
   electionElapsed = 0;
   /** A campaign begins after this many ticks: electionTicks and a random share of it. */
   electionTimeout = 0;
+  /** Members whose connections are closed or refused. */
+  readonly down: Set<MemberId> = new Set();
 
   /** Collected for the next Ready. */
   snapshot: SnapshotMark | undefined;
@@ -145,6 +147,10 @@ export class RaftState {
    */
   get holdsLease(): boolean {
     return this.leader !== undefined && this.electionElapsed < this.limits.electionTicks;
+  }
+
+  get isLeaderDown(): boolean {
+    return this.leader !== undefined && this.down.has(this.leader);
   }
 
   resetElectionTimer(): void {

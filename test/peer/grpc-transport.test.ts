@@ -74,7 +74,8 @@ const url = (port: number): string => `http://127.0.0.1:${port}`;
 
 /** Member 1, who knows member 2 at these ports. */
 function memberOne(ports: readonly number[], clock?: SteppedClock): PeerTransport {
-  const transport = world.transport('1', { logger, observer, ...(clock === undefined ? {} : { clock }) });
+  const reportDown = inbox.reportDown.bind(inbox);
+  const transport = world.transport('1', { logger, observer, reportDown, ...(clock === undefined ? {} : { clock }) });
   transport.setPeers([{ id: '2', urls: ports.map(url) }]);
   return transport;
 }
@@ -90,6 +91,22 @@ async function serveStreams(handler: (stream: DuplexStream) => void): Promise<nu
 }
 
 describe('connecting', () => {
+  test('a peer whose port is closed is down, until it is no peer any more', async () => {
+    const [server, port] = await world.serve('2', inbox);
+    await server.close();
+    const one = memberOne([port]);
+    await world.until(() => inbox.reports.length > 0);
+    one.setPeers([]);
+    expect(inbox.reports).toEqual(['2 down', '2 up']);
+  });
+
+  test('a peer that refuses this member is not down', async () => {
+    const [, port] = await world.serve('2', inbox, { clusterId: 7n });
+    memberOne([port]);
+    await world.until(() => logger.entries.some(({ message }) => message.includes('refuses')));
+    expect(inbox.reports).toEqual([]);
+  });
+
   test('a restarted peer is found again, and no message is repeated', async () => {
     const [first, port] = await world.serve('2', inbox);
     const one = memberOne([port]);
@@ -107,6 +124,7 @@ describe('connecting', () => {
     await world.serve('2', inbox, {}, port);
     await until(() => inbox.messages.length > before);
     expect(events).toEqual(['known 2', 'active 2', 'disconnected 2', 'active 2']);
+    expect(inbox.reports).toEqual(['2 down', '2 up']);
     const rounds = inbox.messages.map((message) => ('round' in message ? message.round : -1));
     expect(new Set(rounds).size).toBe(rounds.length);
     expect(logger.entries.map(({ message }) => message).filter((text) => !text.includes('cannot be reached'))).toEqual([
@@ -270,6 +288,8 @@ describe('a peer that does not answer', () => {
       message: 'lost the connection to a peer',
       fields: { error: `no answer for ${SILENCE_MS_MAX} ms` },
     });
+    // Silence does not make it down: the election timeout decides how long a leader may be silent.
+    expect(inbox.reports).toEqual([]);
   });
 
   test('gets heartbeats, and bulk data only within its credit', async () => {

@@ -346,6 +346,7 @@ export class SimulatedMember {
       hasEmptyLog: () => end.hasEmptyLog?.() === true,
       excludes: (peer, emptyLog) => end.excludes?.(peer, emptyLog),
       excluded: (why) => this.#hears(life, () => end.excluded?.(why)),
+      reportDown: (peer, isDown) => this.#hears(life, () => end.reportDown?.(peer, isDown)),
       met: (peer) => {
         if (!life.isOver && !life.clock.isPaused) end.met?.(peer);
       },
@@ -450,6 +451,7 @@ export class SimulatedMember {
   }
 
   #lose(how: string): void {
+    this.#around.network.unplug(this.raftId);
     this.#end(how);
     this.#disk = this.#disk.crash(this.#prng);
     this.#tables = this.#tables.crash(this.#prng);

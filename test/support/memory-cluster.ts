@@ -280,19 +280,20 @@ export class MemoryMember {
     this.#booted = undefined;
     this.disk = this.disk.crash(prng);
     this.tables = this.tables.crash(prng);
+    this.#cluster.network.unplug(raftId(this.id));
     await this.#transport?.close();
     // Only its timers are left of it.
     if (booted !== undefined) await Promise.allSettled([this.#cluster.settled(booted.stop())]);
   }
 
-  /** Ends without a word to the others. */
+  /** Ends without a word to the others. They see its connections close. */
   async kill(): Promise<void> {
     const booted = this.#booted;
     this.#booted = undefined;
-    // First, so that no other member hears it hand over.
+    // First, so that no other member hears from it while it stops.
     await this.#transport?.close();
     if (booted === undefined) return;
-    const stopped = booted.stop();
+    const stopped = booted.stop({ handsOver: false });
     await this.#cluster.settled(stopped);
   }
 }

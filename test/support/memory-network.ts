@@ -6,7 +6,8 @@
  *     const one = network.join('1', receiverOfOne);       a member starts
  *     network.setLink('1', '2', { delayMsMax: 30, lossRate: 0.1, reorders: true });
  *     network.setLink('2', '1', { isCut: true });         '1' is heard by '2', and hears nothing
- *     await one.close();                                  it is gone; it may join again
+ *     await one.close();                                  it is gone, and the others notice; it may join again
+ *     network.unplug('1');                                before close: its machine is gone, so nobody notices
  *
  * Messages are handed over as they are, not encoded: nobody may change them.
  */
@@ -65,8 +66,14 @@ export class MemoryNetwork {
   join(id: MemberId, receiver: PeerReceiver): PeerTransport {
     assert(!this.#members.has(id), `member ${id} is there already`);
     const member = new MemoryPeers(id, receiver, this, this.#clock);
+    for (const other of this.#members.values()) other.setDown(id, false);
     this.#members.set(id, member);
     return member;
+  }
+
+  /** Takes a member off the network without closing its connections. */
+  unplug(id: MemberId): void {
+    this.#members.delete(id);
   }
 
   /** Changes the given fields of a link. */
@@ -78,7 +85,10 @@ export class MemoryNetwork {
 
   /** For MemoryPeers. */
   leave(id: MemberId): void {
-    this.#members.delete(id);
+    if (this.#members.delete(id)) {
+      const notice = (other: MemoryPeers): void => other.setDown(id, !this.#members.has(id));
+      for (const other of this.#members.keys()) this.#passLater(id, other, notice);
+    }
     for (const pair of this.#connections) if (pair.split(' ').includes(id)) this.#connections.delete(pair);
     this.#breakSnapshots((from, to) => from === id || to === id);
   }
@@ -219,6 +229,7 @@ class MemoryPeers implements PeerTransport {
   readonly #network: MemoryNetwork;
   readonly #clock: Clock;
   #peers: ReadonlySet<MemberId> = new Set();
+  readonly #down = new Set<MemberId>();
   #closed = false;
 
   constructor(id: MemberId, receiver: PeerReceiver, network: MemoryNetwork, clock: Clock) {
@@ -231,6 +242,15 @@ class MemoryPeers implements PeerTransport {
 
   setPeers(peers: readonly PeerAddress[]): void {
     this.#peers = new Set(peers.map(({ id }) => id).filter((id) => id !== this.id));
+    for (const id of this.#down) if (!this.#peers.has(id)) this.setDown(id, false);
+  }
+
+  /** For MemoryNetwork. */
+  setDown(peer: MemberId, isDown: boolean): void {
+    if (isDown === this.#down.has(peer) || (isDown && !this.#peers.has(peer))) return;
+    if (isDown) this.#down.add(peer);
+    else this.#down.delete(peer);
+    this.receiver.reportDown?.(peer, isDown);
   }
 
   /** Its members have none. */

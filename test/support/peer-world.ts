@@ -62,6 +62,13 @@ export class Inbox implements PeerReceiver {
   /** Filled each time that it hears of its own exclusion. */
   readonly exclusions: Exclusion[] = [];
 
+  /** Each report on a peer: '2 down', '2 up'. */
+  readonly reports: string[] = [];
+
+  reportDown(peer: MemberId, isDown: boolean): void {
+    this.reports.push(`${peer} ${isDown ? 'down' : 'up'}`);
+  }
+
   hasEmptyLog(): boolean {
     return this.emptyLog;
   }
@@ -161,6 +168,7 @@ export interface GrpcMemberOptions {
   readonly hasEmptyLog?: () => boolean;
   readonly storeFormat?: number;
   readonly excluded?: (why: Exclusion) => void;
+  readonly reportDown?: (peer: MemberId, isDown: boolean) => void;
   /** The server's TLS. */
   readonly tls?: TlsPolicy;
   readonly onRefused?: OnRefused;
@@ -258,6 +266,7 @@ export class GrpcWorld implements PeerWorld {
       hasEmptyLog: options.hasEmptyLog ?? (() => false),
       storeFormat: options.storeFormat ?? 0,
       excluded: options.excluded ?? (() => undefined),
+      reportDown: options.reportDown ?? (() => undefined),
     });
     this.atEnd(() => transport.close());
     return transport;
