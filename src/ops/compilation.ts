@@ -7,6 +7,9 @@
  *
  * From its release 12 on, V8 has two optimizing compilers. The quick one begins early. The thorough one pays off only
  * after thousands of single writes. On few processors it takes its time from the event loop, so there it begins late.
+ *
+ * V8 also drops the bytecode of functions that have not run for six full collections. A follower that is elected after
+ * days would have to parse all that a leader does. The bytecode of a whole member takes 3 MB, so it is kept.
  */
 
 import { availableParallelism } from 'node:os';
@@ -21,6 +24,8 @@ const EARLIER_V8 = ['--interrupt-budget=15000'];
 const LATER_V8 = ['--invocation-count-for-maglev=50', '--minimum-invocations-after-ic-update=50'];
 /** Calls before the thorough one does. */
 const LATER_V8_ON_FEW_PROCESSORS = '--invocation-count-for-turbofan=10000';
+/** The highest age that V8 counts. Unlike --no-flush-bytecode, this is safe to set while V8 marks the heap. */
+const KEEP_BYTECODE = '--bytecode-old-age=65535';
 
 /**
  * For the whole process, so only for a process that does nothing else. Call it when the modules are loaded: what loads
@@ -28,6 +33,7 @@ const LATER_V8_ON_FEW_PROCESSORS = '--invocation-count-for-turbofan=10000';
  */
 export function compileSooner(): void {
   for (const flag of flagsFor(process.versions.v8, availableParallelism())) setFlagsFromString(flag);
+  setFlagsFromString(KEEP_BYTECODE);
 }
 
 export function flagsFor(v8Version: string, processors: number): readonly string[] {
