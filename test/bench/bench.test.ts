@@ -21,6 +21,7 @@ import { call, PUT_PATH, revisionOf } from './raw-call.ts';
 import { pageOf, type Row, rowsOf, tableOf, timesOf, withTable } from './report.ts';
 import { aside, less, more } from './sample.ts';
 import { BenchServer } from './server-process.ts';
+import { inTurns, type Pass } from './turns.ts';
 
 const MAIN = join(import.meta.dirname, 'main.ts');
 const BENCH_WITHIN_MS = 600_000;
@@ -158,6 +159,20 @@ test('a refusal with HTTP 200 is not counted as a success', async ({ skip }) => 
   const put = etcdserverpb.PutRequest.encode({ key: Buffer.from('a'), value: Buffer.alloc(100_000) }).finish();
   await call(server.port, PUT_PATH, put);
   expect(await revisionOf(server.port)).toBe(before + 1);
+});
+
+test('jobs run in turns, never two at once, and the longer one goes on alone', async () => {
+  const seen: string[] = [];
+  const job = (name: string, steps: number) => async (pass: Pass) => {
+    for (let step = 0; step < steps; step++) {
+      if (step > 0) await pass();
+      seen.push(`${name}(`);
+      await sleep(0);
+      seen.push(')');
+    }
+  };
+  await inTurns([job('a', 2), job('b', 4)]);
+  expect(seen.join('')).toBe('a()b()a()b()b()b()');
 });
 
 test('quantiles of the histogram are those of the sorted delays, to one part in 64', () => {

@@ -2,7 +2,7 @@
  * The run: every work on both sides, interleaved (A B, B A, A B …), so that what drifts on the machine drifts for both.
  * A side is alone with its work: its server is started for it and stopped after it, on a processor of its own if there
  * are several, and the load on the others. Members of a cluster have one each if there are enough, and share what there
- * is if not.
+ * is if not. A work whose servers are idle between its steps can let the sides take turns step by step (Stage.pass).
  */
 
 import { execFileSync } from 'node:child_process';
@@ -15,6 +15,7 @@ import { BenchCluster, MEMBERS } from './bench-cluster.ts';
 import { withLearner } from './learner.ts';
 import type { Sample } from './sample.ts';
 import { BenchServer, type ServerOptions, type Side } from './server-process.ts';
+import { inTurns, type Pass } from './turns.ts';
 import type { Front, Stage, Work } from './work.ts';
 
 export interface BenchOptions {
@@ -88,23 +89,26 @@ export class Bench {
     const rounds = Math.min(this.#options.rounds, work.roundsMax ?? Number.POSITIVE_INFINITY);
     for (let round = 1; round <= rounds; round++) {
       const sides = this.#options.sides.filter((side) => side === (work.onlySide ?? side));
-      for (const side of round % 2 === 0 ? sides.toReversed() : sides) {
-        const startedAt = performance.now();
-        const name = `${work.name} ${round}/${rounds} ${side}`;
-        try {
-          const measured = await work.run(await this.#stage(side));
-          for (const one of measured) this.#samples.push({ ...one, side, title: work.title });
-          this.#options.progress(`${name}: ${((performance.now() - startedAt) / 1000).toFixed(1)} s`);
-        } catch (error) {
-          const reason = reasonOf(error);
-          this.#failures.push(`${name}: ${reason}`);
-          this.#options.progress(`${name}: FAILED: ${reason}`);
-        }
-      }
+      const ordered = round % 2 === 0 ? sides.toReversed() : sides;
+      await inTurns(ordered.map((side) => (pass) => this.#round(work, side, `${round}/${rounds}`, pass)));
     }
   }
 
-  async #stage(side: Side): Promise<Stage> {
+  async #round(work: Work, side: Side, round: string, pass: Pass): Promise<void> {
+    const startedAt = performance.now();
+    const name = `${work.name} ${round} ${side}`;
+    try {
+      const measured = await work.run(await this.#stage(side, pass));
+      for (const one of measured) this.#samples.push({ ...one, side, title: work.title });
+      this.#options.progress(`${name}: ${((performance.now() - startedAt) / 1000).toFixed(1)} s`);
+    } catch (error) {
+      const reason = reasonOf(error);
+      this.#failures.push(`${name}: ${reason}`);
+      this.#options.progress(`${name}: FAILED: ${reason}`);
+    }
+  }
+
+  async #stage(side: Side, pass: Pass): Promise<Stage> {
     const { isQuick, keys } = this.#options;
     const files = join(this.#root, 'files');
     await mkdir(files, { recursive: true });
@@ -112,6 +116,7 @@ export class Bench {
       side,
       isQuick,
       keys,
+      pass,
       file: async (name, bytes) => {
         const path = join(files, name);
         await writeFile(path, bytes);

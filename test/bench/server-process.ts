@@ -166,7 +166,7 @@ export class BenchServer implements AsyncDisposable {
     clearTimeout(timer);
   }
 
-  /** The power is cut: it gets no chance to say goodbye. Resolves when the process is gone. */
+  /** Sends SIGKILL. Resolves when the process is gone. */
   async kill(): Promise<void> {
     process.off('exit', this.#endWithUs);
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;

@@ -2,6 +2,8 @@
  * Three members with little to do, as most are most of the time: one client's first thousand puts to a new cluster, the
  * next four thousand, as many again, then no call at all, then some puts a second. Nothing else runs before, so the
  * servers' code is as cold as after any start.
+ *
+ * Single puts depend most on what else the host does. So both clusters run at once, and take turns of half a second.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,6 +19,7 @@ const FIRST = [
   { name: 'warm: the 4,000 after these', requests: 4000, goal: 1.3 },
 ] as const;
 const ONE_CLIENT = { connections: 1, inFlightPerConnection: 1, isTimed: false };
+const PUTS_PER_TURN = 250;
 
 const SETTLE_MS = 2000;
 /** The table has their median. One of them may have the collection with which V8 gives memory back after the puts. */
@@ -35,15 +38,7 @@ export const calm: Work = {
   run(stage) {
     return stage.withCluster(async (members) => {
       const measured: Measured[] = [];
-      const target = { port: (await members.leader()).port, server: members };
-      for (const { name, requests, goal } of FIRST) {
-        const clients = { ...ONE_CLIENT, name: `three members, 1 client, ${name}` };
-        const made = await putOnce(stage, target, clients, { requests: stage.isQuick ? 100 : requests });
-        measured.push(
-          more(clients.name, '1/s', made.perSecond, goal),
-          aside(less(`${clients.name}, servers' processor time for each`, 'us', made.usPerPut)),
-        );
-      }
+      for (const step of FIRST) measured.push(...(await singlePuts(stage, members, step)));
       await sleep(stage.isQuick ? 0 : SETTLE_MS);
       for (let time = 0; time < (stage.isQuick ? 1 : IDLE_TIMES); time++) measured.push(await idle(stage, members));
       for (const putsPerSecond of variants(stage, PUTS_PER_SECOND))
@@ -53,7 +48,26 @@ export const calm: Work = {
   },
 };
 
+async function singlePuts(stage: Stage, members: BenchCluster, step: (typeof FIRST)[number]): Promise<Measured[]> {
+  const name = `three members, 1 client, ${step.name}`;
+  const target = { port: (await members.leader()).port, server: members };
+  const [turns, requests] = stage.isQuick ? [2, 50] : [step.requests / PUTS_PER_TURN, PUTS_PER_TURN];
+  let secondsPerPut = 0;
+  let usPerPut = 0;
+  for (let turn = 0; turn < turns; turn++) {
+    await stage.pass();
+    const made = await putOnce(stage, target, { ...ONE_CLIENT, name }, { requests });
+    secondsPerPut += 1 / made.perSecond / turns;
+    usPerPut += made.usPerPut / turns;
+  }
+  return [
+    more(name, '1/s', 1 / secondsPerPut, step.goal),
+    aside(less(`${name}, servers' processor time for each`, 'us', usPerPut)),
+  ];
+}
+
 async function idle(stage: Stage, members: BenchCluster): Promise<Measured> {
+  await stage.pass();
   const before = members.processorMs;
   const ms = stage.isQuick ? 200 : IDLE_MS;
   await sleep(ms);
@@ -63,6 +77,7 @@ async function idle(stage: Stage, members: BenchCluster): Promise<Measured> {
 
 /** Events are awaited on a follower while the puts go through the leader. */
 async function paced(stage: Stage, members: BenchCluster, putsPerSecond: number): Promise<Measured[]> {
+  await stage.pass();
   const leader = await members.leader();
   const [follower = leader] = members.others(leader);
   const { delayP50Ms, delayP99Ms } = await runLoad({

@@ -15,16 +15,13 @@ import type { Stage, Work } from './work.ts';
 const SECONDS = 3;
 const VALUE_BYTES = 256;
 
-const CLIENTS: readonly Clients[] = [
-  {
-    name: 'three members, puts, 100 connections x 10 in flight',
-    connections: 100,
-    inFlightPerConnection: 10,
-    isTimed: false,
-    goal: 2.5,
-  },
-  { name: 'three members, puts, 1 client', connections: 1, inFlightPerConnection: 1, isTimed: true, goal: 1.3 },
-];
+const CLIENTS: Clients = {
+  name: 'three members, puts, 100 connections x 10 in flight',
+  connections: 100,
+  inFlightPerConnection: 10,
+  isTimed: false,
+  goal: 2.5,
+};
 
 /**
  * So that a follower that is away for them may not be able to catch up by the log, with the default --snapshot-count of
@@ -42,7 +39,7 @@ export const cluster: Work = {
     return stage.withCluster(async (members) => {
       const measured: Measured[] = [];
       const target = { port: (await members.leader()).port, server: members };
-      for (const clients of CLIENTS) measured.push(...(await putRows(stage, target, clients, SECONDS)));
+      measured.push(...(await putRows(stage, target, CLIENTS, SECONDS)));
       await runLoad({ kind: 'fill', port: target.port, keys: 1, valueBytes: VALUE_BYTES });
       const ports = members.members.map(({ port }) => port);
       const kind = { where: 'three members, ', keys: 1, serializable: false, inFlightPerConnection: 100, goal: 10 };

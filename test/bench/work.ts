@@ -3,6 +3,7 @@
 import type { BenchCluster } from './bench-cluster.ts';
 import type { Measured } from './sample.ts';
 import type { BenchServer, Side } from './server-process.ts';
+import type { Pass } from './turns.ts';
 
 export interface Work {
   /** For --only. */
@@ -27,6 +28,8 @@ export interface Stage {
   readonly isQuick: boolean;
   /** How many keys the start-up work loads. */
   readonly keys: number;
+  /** Lets the other side do its next step. This side's servers keep running, so they must be idle. */
+  readonly pass: Pass;
   /** Makes the file and gives its path; it is gone after the round. */
   file(name: string, bytes: Uint8Array): Promise<string>;
   /** Runs `use` with a server on an empty data directory; both are gone after it. */
