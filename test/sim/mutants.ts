@@ -41,7 +41,7 @@ export const MUTANTS: readonly Mutant[] = [
     "  state.send(from, { kind: 'appendEntriesAccepted', index });",
   ),
   mutant(
-    3,
+    12,
     'commit-older-term',
     'entries of earlier terms are committed by counting (figure 3.7)',
     'raft/replication.ts',
@@ -105,7 +105,7 @@ export const MUTANTS: readonly Mutant[] = [
     'if (batch.term <= term) lost.push(',
   ),
   mutant(
-    17,
+    24,
     'replaced-as-refused',
     'a proposal that may be in a snapshot is refused definitely',
     'node/proposal-fates.ts',
@@ -121,7 +121,7 @@ export const MUTANTS: readonly Mutant[] = [
     "state.send(id, { kind: 'requestVote', lastIndex",
   ),
   mutant(
-    5,
+    1,
     'vote-twice',
     'a vote is given to whoever asks',
     'raft/election.ts',
@@ -129,7 +129,7 @@ export const MUTANTS: readonly Mutant[] = [
     'const isFree = true;',
   ),
   mutant(
-    2,
+    1,
     'vote-for-short-log',
     'votes are given whatever the log of the candidate',
     'raft/election.ts',
@@ -153,7 +153,7 @@ export const MUTANTS: readonly Mutant[] = [
     'return sorted[Math.floor(voters.length / 2)] as number;',
   ),
   mutant(
-    1,
+    2,
     'heartbeat-commits-anything',
     "a heartbeat tells of a commit index that the follower's log may not agree with",
     'raft/replication.ts',
@@ -169,7 +169,7 @@ export const MUTANTS: readonly Mutant[] = [
     'const entries = this.slice(this.#applying + 1, this.#commit, bytesMax);',
   ),
   mutant(
-    12,
+    2,
     'read-before-own-commit',
     'a leader serves reads before it has committed in its own term',
     'raft/replication.ts',
@@ -269,7 +269,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   // ---- Watching ----
   mutant(
-    17,
+    12,
     'watchers-not-restored',
     'watchers are not moved back to unsynced when a snapshot replaces the store',
     'watch/placement.ts',
@@ -317,7 +317,7 @@ export const MUTANTS: readonly Mutant[] = [
     'stream.behind >= 0 && !stream.anyStartsAfter',
   ),
   mutant(
-    8,
+    4,
     'slow-count-leaks',
     'a watcher that is cancelled while it lags stays in the gauge',
     'watch/placement.ts',
@@ -325,7 +325,7 @@ export const MUTANTS: readonly Mutant[] = [
     "this.gauges.slowWatchers += is ? 1 : state === 'gone' ? 0 : -1;",
   ),
   mutant(
-    1,
+    4,
     'victim-loses-events',
     'the events that did not fit into the channel are dropped',
     'watch/placement.ts',
@@ -341,7 +341,7 @@ export const MUTANTS: readonly Mutant[] = [
     'this.moreRev = revision + 1;',
   ),
   mutant(
-    8,
+    12,
     'revision-in-parts',
     'watchers are told of a part of a revision that is read over several passes',
     'watch/long-revision.ts',
@@ -357,7 +357,7 @@ export const MUTANTS: readonly Mutant[] = [
     '',
   ),
   mutant(
-    1,
+    2,
     'window-ends-one-late',
     'a pass that ends early counts the revision that it did not read',
     'watch/sync-window.ts',
@@ -413,7 +413,7 @@ export const MUTANTS: readonly Mutant[] = [
     '',
   ),
   mutant(
-    27,
+    8,
     'told-twice',
     'a watcher that is told of a revision in one slice may be told again in the next',
     'watch/notify.ts',
@@ -429,7 +429,7 @@ export const MUTANTS: readonly Mutant[] = [
     'first.minRev = next;',
   ),
   mutant(
-    4,
+    2,
     'cancelled-leaves-events',
     'what waits for a watcher is sent though it was cancelled',
     'watch/watch-stream.ts',
@@ -437,7 +437,7 @@ export const MUTANTS: readonly Mutant[] = [
     '',
   ),
   mutant(
-    8,
+    4,
     'pending-count-leaks',
     'events that are dropped with their watcher stay in the gauge',
     'watch/watch-stream.ts',
@@ -463,7 +463,7 @@ export const MUTANTS: readonly Mutant[] = [
     'upstream.range({ range, revision: revision + 1, limit,',
   ),
   mutant(
-    35,
+    51,
     'replica-copies-silently',
     'the watchers of a replica are not told that it was copied anew',
     'replica/replica.ts',
