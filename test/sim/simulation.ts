@@ -325,6 +325,7 @@ export class Simulation {
       this.#members.every(({ isRemoved, hasLeft }) => hasLeft || !isRemoved) &&
       wanted.every((member) => member.serving !== undefined && isThere(member)) &&
       this.#replicas.every((replica) => replica.hasAll(this.#history.revision, this.#history.compacted)) &&
+      this.#watchers.areWatchedBy(this.#readers, this.#replicas.length) &&
       this.#clients.isQuiet &&
       this.#owners.isQuiet &&
       this.#watchers.isQuiet(this.#readers)

@@ -142,6 +142,20 @@ export class Watchers {
    * has another for a moment.
    */
   checkGauges(readers: readonly Reader[], replicas: number): void {
+    const [watchers, streams] = this.#notOurs(readers);
+    ensure(
+      [watchers, streams].every((left) => left >= replicas && left <= 2 * replicas),
+      () => `${watchers} watchers on ${streams} streams are of nobody, or of ${replicas} replicas`,
+    );
+  }
+
+  /** Whether each replica has its watch. If nothing was written, a replica has every revision before it connects. */
+  areWatchedBy(readers: readonly Reader[], replicas: number): boolean {
+    return this.#notOurs(readers)[0] >= replicas;
+  }
+
+  /** What the gauges count beyond the watchers and streams that were opened here. */
+  #notOurs(readers: readonly Reader[]): readonly [watchers: number, streams: number] {
     let [watchersLeft, streamsLeft] = [0, 0];
     for (const reader of readers) {
       const { watchers, watchStreams } = reader.watchable.gauges;
@@ -149,12 +163,7 @@ export class Watchers {
       watchersLeft += watchers - here.reduce((sum, stream) => sum + stream.watching.size, 0);
       streamsLeft += watchStreams - here.length;
     }
-    for (const left of [watchersLeft, streamsLeft]) {
-      ensure(
-        left >= replicas && left <= 2 * replicas,
-        () => `${watchersLeft} watchers on ${streamsLeft} streams are of nobody, or of ${replicas} replicas`,
-      );
-    }
+    return [watchersLeft, streamsLeft];
   }
 
   // ---- What clients do ----
