@@ -20,7 +20,7 @@ import { voteResult } from './quorum.ts';
 import { beginLeading } from './replication.ts';
 import type { RaftState } from './state.ts';
 
-/** After this many heartbeat intervals of silence, at least one whole interval has passed, whenever the ticks fall. */
+/** The first tick may come right after the leader's message. Only the second shows that a heartbeat is missing. */
 const SILENT_HEARTBEATS = 2;
 /** The ticks of two members differ by up to one. Campaigns that are two apart do not split the vote. */
 const TURN_TICKS = 2;
