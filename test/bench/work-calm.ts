@@ -3,7 +3,7 @@
  * next four thousand, as many again, then no call at all, then some puts a second. Nothing else runs before, so the
  * servers' code is as cold as after any start.
  *
- * Single puts depend most on what else the host does. So both clusters run at once, and take turns of half a second.
+ * Single puts depend most on what else the host does. So both clusters run at once, and take short turns.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';

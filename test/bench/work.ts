@@ -14,7 +14,7 @@ export interface Work {
   readonly roundsMax?: number;
   /** For a work that is no race. */
   readonly onlySide?: Side;
-  /** One round on one side, which is alone on the machine meanwhile. Throws if anything fails or an answer is wrong. */
+  /** One round on one side, which is the only one at work meanwhile. Throws if anything fails or an answer is wrong. */
   run(stage: Stage): Promise<Measured[]>;
 }
 
