@@ -24,7 +24,7 @@ export default defineConfig({
           name: 'alone',
           include: ['test/**/*.test.ts'],
           exclude: [WITHOUT_SERVERS],
-          setupFiles: ['test/support/orphaned.ts', 'test/support/left-behind.ts', 'test/support/untold.ts'],
+          setupFiles: ['test/support/orphaned.ts', 'test/support/left-behind.ts', 'test/support/secret-scan.ts'],
         },
       },
     ],

@@ -61,9 +61,7 @@ async function target() {
     const { protocol, hostname, port } = new URL(positionals[0]);
     return { isSecure: protocol === 'https:', host: hostname.replace(/^\[|\]$/g, ''), port };
   }
-  const { parse, readCredential } = await import('../dist/cli/index.js');
-  const { readText } = await import('../dist/cli/text-file.js');
-  const { sharedFlags } = await import('../dist/cli/replica-flags.js');
+  const { parse, readCredential, readText, sharedFlags } = await import('../dist/cli/index.js');
   const { argv, environment } = runningMember();
   const flags = argv[0] === 'replica' ? sharedFlags(argv.slice(1), environment) : argv;
   const parsed = parse(flags, environment, readText, {});

@@ -16,18 +16,14 @@ import { inAscii, withImportFunction, withLazyAssertions, withPlainMembers } fro
 
 const ROOT = import.meta.dirname;
 const OUT = resolve(ROOT, '../dist');
-/** The last three are for deploy/health.mjs. */
-const ENTRIES = [
-  'cli/main',
-  'cli/precompile',
-  'index',
-  'client/index',
-  'cli/index',
-  'cli/text-file',
-  'cli/replica-flags',
-];
+/** The last one is for deploy/health.mjs. */
+const ENTRIES = ['cli/main', 'cli/precompile', 'index', 'client/index', 'cli/index'];
 /** Programs of threads. The modules that start them look for them beside themselves. */
-const THREADS = ['storage/level-file-program', 'node/etcd-export-thread', 'node/store-hash-thread'];
+const THREADS = [
+  'storage/level-file-program',
+  'node/snapshot/etcd-export-thread',
+  'node/maintenance/store-hash-thread',
+];
 
 /** A call of a method of Logger, by its name or by the level of a note. */
 const LOGS = /(?:\.(?:debug|info|warn|error|fatal)|\[level\])\(/g;

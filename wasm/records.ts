@@ -110,7 +110,7 @@ function eightDigits(at: usize): u32 {
   return <u32>((digits << 16) | (digits >>> 32));
 }
 
-/** The hash of a record's revision, as in src/storage/record-hash.ts. */
+/** The hash of a record's revision, as in src/storage/backend/record-hash.ts. */
 export function hashOf(high: u32, low: u32, sub: u32): u32 {
   return mix(mix(mix(low ^ 0x9e3779b9) ^ high) ^ sub);
 }

@@ -2,10 +2,10 @@
 /** The program's entry: chooses the command. Each command loads only what it needs. */
 
 import { writeSync } from 'node:fs';
+import type { Runtime } from '../config/index.ts';
+import { readText } from '../config/index.ts';
 import { versionProblem } from './node-version.ts';
 import type { ProgramIo } from './program-io.ts';
-import { readText } from './text-file.ts';
-import type { Runtime } from './usage.ts';
 
 const STDOUT = 1;
 const STDERR = 2;
@@ -59,7 +59,7 @@ async function member(argv: readonly string[], program: Runtime): Promise<number
 }
 
 async function snapshot(argv: readonly string[]): Promise<number> {
-  const { snapshotProgram } = await import('./snapshot-command.ts');
+  const { snapshotProgram } = await import('./snapshot/snapshot-command.ts');
   return await snapshotProgram(argv, IO);
 }
 

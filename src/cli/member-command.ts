@@ -1,14 +1,11 @@
 /** `watchraft` without a command: reads the configuration, opens the log, and runs a member until it stops. */
 
 import type { Logger } from '../base/index.ts';
+import type { Note, Runtime } from '../config/index.ts';
+import { parse } from '../config/index.ts';
 import { createLogger } from '../ops/index.ts';
-import type { Note } from './note.ts';
-import { parse } from './parse.ts';
+import { startFields, startServer, welcome } from '../server/index.ts';
 import type { ProgramIo } from './program-io.ts';
-import { startServer } from './server.ts';
-import { startFields } from './start-fields.ts';
-import type { Runtime } from './usage.ts';
-import { welcome } from './welcome.ts';
 
 /** Resolves to the exit code. */
 export async function memberCommand(argv: readonly string[], runtime: Runtime, io: ProgramIo): Promise<number> {

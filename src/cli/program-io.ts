@@ -1,6 +1,6 @@
 /** What a command gets from its process. */
 
-import type { Environment } from './environment.ts';
+import type { Environment } from '../config/index.ts';
 
 export interface ProgramIo {
   readonly environment: Environment;

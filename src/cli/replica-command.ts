@@ -1,11 +1,9 @@
 /** `watchraft replica`: reads its flags and runs a replica until it is told to stop. */
 
+import type { Runtime } from '../config/index.ts';
+import { ConfigError, REPLICA_USAGE, type ReplicaConfig, replicaConfig } from '../config/index.ts';
 import { compileSooner, createLogger } from '../ops/index.ts';
-import { ConfigError } from './note.ts';
 import type { ProgramIo } from './program-io.ts';
-import { type ReplicaConfig, replicaConfig } from './replica-config.ts';
-import { REPLICA_USAGE } from './replica-flags.ts';
-import type { Runtime } from './usage.ts';
 
 const EXIT_ERROR = 1;
 const EXIT_BAD_FLAGS = 2;
@@ -27,7 +25,7 @@ export async function replicaCommand(argv: readonly string[], runtime: Runtime, 
   const logger = createLogger(config.server.log);
   for (const { level, message, fields } of config.notes) logger[level](message, fields);
   try {
-    const { startReplica } = await import('./replica-server.ts');
+    const { startReplica } = await import('../server/replica-server.ts');
     compileSooner();
     await startReplica(config, logger);
     return 0;

@@ -2,14 +2,19 @@
 
 import type { Bytes } from '../base/index.ts';
 import { etcdserverpb } from '../gen/etcd.js';
-import { Auth } from './auth.ts';
-import type { RawStream, StreamListeners } from './connection.ts';
+import { Auth } from './admin/auth.ts';
+import { type HashKvResult, hashKvResult, type MemberStatus, statusResult } from './admin/maintenance.ts';
+import {
+  type MemberAddResult,
+  type MembersResult,
+  memberIdField,
+  memberInfoOf,
+  peerUrlsOfInput,
+} from './admin/members.ts';
 import type { Core } from './core.ts';
-import { type Fence, FencedError, fenceOf } from './fence.ts';
 import { bigintOf } from './integer.ts';
-import type { KeepAlive } from './keep-alive.ts';
-import { type BytesInput, bytesOfInput, idOfInput, integerOfInput, secondsOfInput } from './key-input.ts';
-import type { Keyspace } from './keyspace.ts';
+import { type BytesInput, bytesOfInput, idOfInput, integerOfInput, secondsOfInput } from './kv/key-input.ts';
+import type { Keyspace } from './kv/keyspace.ts';
 import {
   type DelOptions,
   type DelResult,
@@ -23,7 +28,7 @@ import {
   put,
   type Txn,
   type TxnResult,
-} from './kv.ts';
+} from './kv/kv.ts';
 import {
   DEL,
   deleteRequest,
@@ -39,16 +44,23 @@ import {
   txnRequest,
   txnResult,
   WRITE,
-} from './kv-wire.ts';
-import { type LeaseGrantResult, type LeaseTimeResult, leaseField, leaseGrantResult, leaseTimeResult } from './lease.ts';
-import { type HashKvResult, hashKvResult, type MemberStatus, statusResult } from './maintenance.ts';
-import { type MemberAddResult, type MembersResult, memberIdField, memberInfoOf, peerUrlsOfInput } from './members.ts';
+} from './kv/kv-wire.ts';
+import type { KeepAlive } from './lease/keep-alive.ts';
+import {
+  type LeaseGrantResult,
+  type LeaseTimeResult,
+  leaseField,
+  leaseGrantResult,
+  leaseTimeResult,
+} from './lease/lease.ts';
 import { checkNames, EXTENT } from './options.ts';
 import { printAs } from './printing.ts';
-import type { Retry } from './retry.ts';
-import { CALL, type CallOptions, type Transport } from './transport.ts';
-import type { Watch } from './watch.ts';
-import type { WatchOptions, WatchStream } from './watch-stream.ts';
+import { type Fence, FencedError, fenceOf } from './recipes/fence.ts';
+import type { RawStream, StreamListeners } from './transport/connection.ts';
+import type { Retry } from './transport/retry.ts';
+import { CALL, type CallOptions, type Transport } from './transport/transport.ts';
+import type { Watch } from './watch/watch.ts';
+import type { WatchOptions, WatchStream } from './watch/watch-stream.ts';
 
 const KV = '/etcdserverpb.KV';
 const LEASE = '/etcdserverpb.Lease';

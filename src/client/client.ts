@@ -10,21 +10,21 @@
  */
 
 import type { Bytes } from '../base/index.ts';
-import { Barrier } from './barrier.ts';
 import { ClientCalls } from './calls.ts';
 import { Core } from './core.ts';
-import { Election } from './election.ts';
-import { type BytesInput, textOf } from './key-input.ts';
-import { type Keyspace, WHOLE_STORE } from './keyspace.ts';
-import { acquire, type Lock, type LockOptions } from './lock.ts';
+import { type BytesInput, textOf } from './kv/key-input.ts';
+import { type Keyspace, WHOLE_STORE } from './kv/keyspace.ts';
+import { type ScanOptions, scan } from './kv/scan.ts';
+import { create, type UpdateOptions, type UpdateResult, type Updater, update } from './kv/update.ts';
+import { Registration } from './lease/registration.ts';
+import { Session, type SessionOptions } from './lease/session.ts';
 import type { KeyValue } from './message.ts';
 import { checkNames } from './options.ts';
-import { Registration } from './registration.ts';
-import { type ScanOptions, scan } from './scan.ts';
-import { Session, type SessionOptions } from './session.ts';
-import { Transport, type TransportOptions } from './transport.ts';
-import { create, type UpdateOptions, type UpdateResult, type Updater, update } from './update.ts';
-import { View, type ViewOptions } from './view.ts';
+import { Barrier } from './recipes/barrier.ts';
+import { Election } from './recipes/election.ts';
+import { acquire, type Lock, type LockOptions } from './recipes/lock.ts';
+import { Transport, type TransportOptions } from './transport/transport.ts';
+import { View, type ViewOptions } from './watch/view.ts';
 
 /** Makes a client of a cluster. It connects with the first call. Throws a TypeError for a wrong option. */
 export function connect(options: TransportOptions): Client {

@@ -3,10 +3,10 @@
  * They are closed together.
  */
 
-import { KeepAlives } from './keep-alives.ts';
-import { type Keyspace, WHOLE_STORE } from './keyspace.ts';
-import type { Transport } from './transport.ts';
-import { WatchStream } from './watch-stream.ts';
+import { type Keyspace, WHOLE_STORE } from './kv/keyspace.ts';
+import { KeepAlives } from './lease/keep-alives.ts';
+import type { Transport } from './transport/transport.ts';
+import { WatchStream } from './watch/watch-stream.ts';
 
 export class Core {
   readonly transport: Transport;

@@ -6,19 +6,14 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
-export type { Auth, AuthStatus, Permission, PermissionType } from './auth.ts';
-export type { Barrier, HoldOptions } from './barrier.ts';
+export type { Auth, AuthStatus, Permission, PermissionType } from './admin/auth.ts';
+export type { HashKvResult, MemberStatus } from './admin/maintenance.ts';
+export type { MemberAddResult, MemberInfo, MembersResult } from './admin/members.ts';
 export type { ClientCalls, WriteOptions } from './calls.ts';
-export type { Change } from './change-feed.ts';
 export { type Client, connect } from './client.ts';
-export type { RawStream, StreamListeners, StreamStatus } from './connection.ts';
-export type { Election, Leadership } from './election.ts';
-export type { ClientTls } from './endpoint.ts';
 export { ClientError, type ClientErrorCode, CompactedError, WatchCanceledError } from './error.ts';
-export { type Fence, FencedError } from './fence.ts';
-export { json, jsonOf } from './json.ts';
-export type { KeepAlive } from './keep-alive.ts';
-export { type BytesInput, type Extent, textOf } from './key-input.ts';
+export { json, jsonOf } from './kv/json.ts';
+export { type BytesInput, type Extent, textOf } from './kv/key-input.ts';
 export {
   type Compare,
   type CompareResult,
@@ -37,19 +32,24 @@ export {
   type Txn,
   type TxnResult,
   txn,
-} from './kv.ts';
-export { type LeaseGrantResult, LeaseLostError, type LeaseTimeResult } from './lease.ts';
-export type { Lock, LockOptions } from './lock.ts';
-export type { HashKvResult, MemberStatus } from './maintenance.ts';
-export type { MemberAddResult, MemberInfo, MembersResult } from './members.ts';
+} from './kv/kv.ts';
+export type { ScanOptions } from './kv/scan.ts';
+export type { UpdateOptions, UpdateResult, Updater } from './kv/update.ts';
+export type { KeepAlive } from './lease/keep-alive.ts';
+export { type LeaseGrantResult, LeaseLostError, type LeaseTimeResult } from './lease/lease.ts';
+export type { Registration } from './lease/registration.ts';
+export type { Session, SessionOptions } from './lease/session.ts';
 export type { KeyValue, WatchEvent } from './message.ts';
-export type { WaitOptions } from './patience.ts';
-export type { Registration } from './registration.ts';
-export type { ScanOptions } from './scan.ts';
-export type { Session, SessionOptions } from './session.ts';
-export type { Credentials } from './sign-in.ts';
-export type { CallOptions, TransportOptions } from './transport.ts';
-export type { UpdateOptions, UpdateResult, Updater } from './update.ts';
-export type { Invalid, View, ViewEvents, ViewOptions } from './view.ts';
-export type { Watch, WatchBatch, WatchFilter } from './watch.ts';
-export type { WatchOptions, WatchStream } from './watch-stream.ts';
+export type { Barrier, HoldOptions } from './recipes/barrier.ts';
+export type { Election, Leadership } from './recipes/election.ts';
+export { type Fence, FencedError } from './recipes/fence.ts';
+export type { Lock, LockOptions } from './recipes/lock.ts';
+export type { Credentials } from './transport/authenticator.ts';
+export type { RawStream, StreamListeners, StreamStatus } from './transport/connection.ts';
+export type { WaitOptions } from './transport/deadline.ts';
+export type { ClientTls } from './transport/endpoint.ts';
+export type { CallOptions, TransportOptions } from './transport/transport.ts';
+export type { Change } from './watch/change-feed.ts';
+export type { Invalid, View, ViewEvents, ViewOptions } from './watch/view.ts';
+export type { Watch, WatchBatch, WatchFilter } from './watch/watch.ts';
+export type { WatchOptions, WatchStream } from './watch/watch-stream.ts';

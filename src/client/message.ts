@@ -6,7 +6,7 @@
 import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
 import { mvccpb } from '../gen/etcd.js';
 import { bigintOf, numberOf } from './integer.ts';
-import type { Keyspace } from './keyspace.ts';
+import type { Keyspace } from './kv/keyspace.ts';
 import { printAs, shown } from './printing.ts';
 
 /** A key and its value. `console.log` and `JSON.stringify` show them as text if they are text. */

@@ -11,7 +11,7 @@
 
 import { emitWarning } from 'node:process';
 import { closest } from '../base/index.ts';
-import { described, type Extent } from './key-input.ts';
+import { described, type Extent } from './kv/key-input.ts';
 
 /** The names of all options, so that the compiler finds one that lacks here. */
 export type Names<Options> = { readonly [Name in keyof Options]-?: true };

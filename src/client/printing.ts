@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { Bytes } from '../base/index.ts';
-import { textOf } from './key-input.ts';
+import { textOf } from './kv/key-input.ts';
 
 /** The name of the method that console.log asks, in Node.js, Bun and Deno. */
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');

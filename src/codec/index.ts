@@ -21,7 +21,7 @@ export type { MemberReport } from './member-report.ts';
 export * from './member-request.ts';
 export * from './peer-frame.ts';
 export * from './peer-members.ts';
-export * from './peer-question.ts';
+export * from './peer-request.ts';
 export * from './proto-reader.ts';
 export * from './proto-writer.ts';
 export { quickCrc32c } from './quick-crc32c.ts';

@@ -1,8 +1,9 @@
 /** One member that runs inside of this process. */
 
 import type { Logger } from '../base/index.ts';
-import { Ending, type Host, runServer, type ServerConfig } from '../cli/index.ts';
+import { type ServerConfig } from '../config/index.ts';
 import type { Node } from '../node/index.ts';
+import { Ending, type Host, runServer } from '../server/index.ts';
 import { holdDirectory } from './directories.ts';
 
 export class EmbeddedMember {

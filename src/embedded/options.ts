@@ -6,7 +6,7 @@
  */
 
 import { closest, messageOf } from '../base/index.ts';
-import { ConfigError, configured, FLAGS, type Flag, type Note, type ServerConfig, Settings } from '../cli/index.ts';
+import { ConfigError, configured, FLAGS, type Flag, type Note, type ServerConfig, Settings } from '../config/index.ts';
 import type { FlagOptions } from './server-options.ts';
 
 /** Flags that have no meaning for an embedded server. */

@@ -6,7 +6,7 @@
  */
 
 import type { Server } from 'node:net';
-import { type MemberUrl, parseUrls } from '../cli/index.ts';
+import { type MemberUrl, parseUrls } from '../config/index.ts';
 import { holdPort } from '../wire/index.ts';
 
 const ANY_HOST: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);

@@ -17,20 +17,20 @@ import type { PeerAddress, PeerTransport } from '../peer/index.ts';
 import { LIMITS_DEFAULT, Raft, type Stored } from '../raft/index.ts';
 import type { DataDirectory, Wal } from '../storage/index.ts';
 import { WatchableStore } from '../watch/index.ts';
-import type { AppliedState } from './applied-state.ts';
-import type { StoredPart } from './disk-space.ts';
-import { Exclusions, MemberRemovedError } from './exclusion.ts';
-import { aloneFrom } from './force-new-cluster.ts';
-import type { LogOwner } from './log.ts';
-import { MemberReports } from './member-reports.ts';
+import type { AppliedState } from './apply/applied-state.ts';
+import { SavedIndex } from './apply/saved-index.ts';
+import type { LogOwner } from './log/log.ts';
+import { RaftLog } from './log/raft-log.ts';
+import { newestConfiguration, storedLog } from './log/stored-log.ts';
+import { StoreComparison } from './maintenance/store-comparison.ts';
+import { Exclusions, MemberRemovedError } from './membership/exclusion.ts';
+import { aloneFrom } from './membership/force-new-cluster.ts';
+import { MemberReports } from './membership/member-reports.ts';
+import { type Answers, type PeerEnd, peerEnd } from './membership/peer-endpoint.ts';
+import { answerPeer } from './membership/peer-requests.ts';
 import { Node, type StopOptions } from './node.ts';
 import type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
-import { answerPeer } from './peer-answers.ts';
-import { type Answers, type PeerEnd, peerEnd } from './peer-end.ts';
-import { RaftLog } from './raft-log.ts';
-import { SavedIndex } from './saved-index.ts';
-import { StoreComparison } from './store-comparison.ts';
-import { newestConfiguration, storedLog } from './stored-log.ts';
+import type { StoredPart } from './quota/disk-space.ts';
 
 /** One member's connection to the others. */
 export interface PeerNetwork {

@@ -3,20 +3,20 @@
  * applier.ts, a read through reader.ts.
  */
 
-export type { AutoCompactionMode } from './auto-compaction.ts';
+export { ReplaceableStore, restoreAll } from './apply/replaceable-store.ts';
+export { Identification } from './auth/auth-tracker.ts';
 export { type BootedNode, type BootOptions, boot, type DiskTrouble, type PeerNetwork } from './boot.ts';
-export { Compactor } from './compactor.ts';
-export { restoreSnapshot } from './directory-from-snapshot.ts';
-export { type SavedSnapshot, saveForEtcd } from './etcd-export.ts';
-export { EtcdImport, NoEtcdSnapshotError } from './etcd-import.ts';
-export { addCommand, DataLostError } from './exclusion.ts';
-export { Identification } from './identification.ts';
+export type { AutoCompactionMode } from './maintenance/auto-compaction.ts';
+export { Compactor } from './maintenance/compactor.ts';
 export * from './member.ts';
-export { type MemberReports, type Reported, reportOf } from './member-reports.ts';
+export { addCommand, DataLostError } from './membership/exclusion.ts';
+export { type MemberReports, type Reported, reportOf } from './membership/member-reports.ts';
+export type { PeerEnd } from './membership/peer-endpoint.ts';
 export { Node } from './node.ts';
 export type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
-export type { PeerEnd } from './peer-end.ts';
-export { Reader } from './reader.ts';
+export { Reader } from './read/reader.ts';
 export { RealClock } from './real-clock.ts';
-export { ReplaceableStore, restoreAll } from './replaceable-store.ts';
+export { restoreSnapshot } from './snapshot/directory-from-snapshot.ts';
+export { type SavedSnapshot, saveForEtcd } from './snapshot/etcd-export.ts';
+export { EtcdImport, NoEtcdSnapshotError } from './snapshot/etcd-import.ts';
 export { nextTurn, pause, SLICE_MS, Slices } from './turn.ts';

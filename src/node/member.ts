@@ -14,13 +14,13 @@ import type {
   MachineResult,
 } from '../machine/index.ts';
 import type { RangeOperation, RangeResult, TxnOperation, TxnResult } from '../mvcc/index.ts';
-import type { DiskStatus } from './disk-space.ts';
-import type { SavedSnapshot } from './etcd-export.ts';
-import type { Identification } from './identification.ts';
+import type { Identification } from './auth/auth-tracker.ts';
+import type { DiskStatus } from './quota/disk-space.ts';
+import type { SavedSnapshot } from './snapshot/etcd-export.ts';
 
 export type { LeaseTime } from '../codec/index.ts';
 export type { Alarm, AlarmResult, ClusterMember, LeaseGrantResult } from '../machine/index.ts';
-export type { DiskStatus } from './disk-space.ts';
+export type { DiskStatus } from './quota/disk-space.ts';
 
 /** A request for the log: the encoded request message, as it came or as it was rebuilt. */
 export interface Proposal {

@@ -5,12 +5,12 @@ import type { MachineRequest } from '../machine/index.ts';
 import type { PeerAddress, PeerTransport } from '../peer/index.ts';
 import type { DataDirectory } from '../storage/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
-import type { AppliedState } from './applied-state.ts';
-import type { AutoCompactionMode } from './auto-compaction.ts';
-import type { LogOwner } from './log.ts';
-import type { MemoryLimits } from './memory-quota.ts';
-import type { RaftLog } from './raft-log.ts';
-import type { SavedIndex } from './saved-index.ts';
+import type { AppliedState } from './apply/applied-state.ts';
+import type { SavedIndex } from './apply/saved-index.ts';
+import type { LogOwner } from './log/log.ts';
+import type { RaftLog } from './log/raft-log.ts';
+import type { AutoCompactionMode } from './maintenance/auto-compaction.ts';
+import type { MemoryLimits } from './quota/memory-quota.ts';
 
 /** A member's ids, name and addresses. */
 export interface NodeIdentity {

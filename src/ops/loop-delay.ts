@@ -6,7 +6,7 @@
  *     fired    |---------|------------+4 ms held-|------...
  *
  * On an overloaded machine a timer is late as well, because the thread waits for a processor. The kernel records these
- * waits (processor-wait.ts), and they are subtracted:
+ * waits (cpu-wait.ts), and they are subtracted:
  *
  *     held = lateness - time that the thread waited for a processor since the timer was set
  *

@@ -11,6 +11,7 @@
 
 import type { AuthKind } from '../auth/index.ts';
 import { type Clock, present } from '../base/index.ts';
+import { processorWait } from './cpu-wait.ts';
 import { type MethodKind, type MethodMetrics, registerGrpcMetrics } from './grpc-metrics.ts';
 import { type LoopReadings, watchLoopDelay } from './loop-delay.ts';
 import {
@@ -28,7 +29,6 @@ import {
 import { MetricRegistry, type Observe, type Sample } from './metric-registry.ts';
 import { type PeerMetrics, registerPeerMetrics } from './peer-metrics.ts';
 import { registerProcessMetrics } from './process-metrics.ts';
-import { processorWait } from './processor-wait.ts';
 
 export interface MetricsOptions {
   readonly identity: {

@@ -14,7 +14,7 @@ import { helloTo, type Identity } from './hello.ts';
 import { PEER_MESSAGE_BYTES_MAX, SNAPSHOTS_SENT_AT_ONCE_MAX } from './limits.ts';
 import type { PeerObserver } from './observer.ts';
 import { PeerLink } from './peer-link.ts';
-import { QuestionLine } from './question-line.ts';
+import { QuestionLine } from './request-channel.ts';
 import { SnapshotUpload } from './snapshot-upload.ts';
 import type { Exclusion, OutgoingSnapshot, PeerAddress, PeerGreeting, PeerTransport } from './transport.ts';
 

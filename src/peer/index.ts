@@ -1,16 +1,16 @@
 /**
  * How members talk. Start at transport.ts, the interface. peer-link.ts carries messages, snapshot-upload.ts and
- * incoming-snapshot.ts whole stores, question-line.ts questions.
+ * incoming-snapshot.ts whole stores, request-channel.ts questions.
  */
 
-export * from './ask-members.ts';
-export * from './ask-state.ts';
 export { channelOpener, type OpenChannel, type PeerTls } from './channel.ts';
-export * from './complaints.ts';
+export * from './fetch-members.ts';
+export * from './fetch-state.ts';
 export * from './grpc-transport.ts';
 export { helloTo } from './hello.ts';
 export * from './interruption.ts';
 export * from './limits.ts';
+export * from './log-throttle.ts';
 export * from './observer.ts';
 export * from './peer-service.ts';
 export * from './transport.ts';

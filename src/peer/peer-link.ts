@@ -13,7 +13,6 @@ import { type Bytes, type Clock, fraction, type Logger, type Prng, type Timer } 
 import { encodePeerFrame } from '../codec/index.ts';
 import type { MemberId } from '../raft/index.ts';
 import type { OpenChannel } from './channel.ts';
-import { Complaints } from './complaints.ts';
 import { helloTo, type Identity } from './hello.ts';
 import { Lane, type Load, NO_LOAD } from './lane.ts';
 import {
@@ -29,6 +28,7 @@ import {
   URGENT_QUEUE_BYTES_MAX,
   URGENT_UNACKED_BYTES_MAX,
 } from './limits.ts';
+import { Complaints } from './log-throttle.ts';
 import { MessageStream, type StreamProblem } from './message-stream.ts';
 import type { PeerObserver } from './observer.ts';
 import type { Exclusion } from './transport.ts';

@@ -7,7 +7,6 @@ import { type Bytes, type Clock, type Logger, RequestError } from '../base/index
 import { decodeAddressedQuestion, encodePeerMembers, type PeerMember } from '../codec/index.ts';
 import type { MemberId } from '../raft/index.ts';
 import type { CallContext, DuplexStream, Method } from '../wire/index.ts';
-import { Complaints } from './complaints.ts';
 import {
   ASK_METHOD,
   helloProblem,
@@ -20,6 +19,7 @@ import {
 import { IncomingMessages } from './incoming-messages.ts';
 import { IncomingSnapshot } from './incoming-snapshot.ts';
 import { SNAPSHOTS_RECEIVED_AT_ONCE_MAX } from './limits.ts';
+import { Complaints } from './log-throttle.ts';
 import type { PeerObserver } from './observer.ts';
 import { sendState } from './state-upload.ts';
 import { StreamGuard } from './stream-guard.ts';

@@ -6,8 +6,8 @@ import { type Logger, Status } from '../base/index.ts';
 import { type PeerHello, ProtocolError, raftId } from '../codec/index.ts';
 import type { MemberId, Message } from '../raft/index.ts';
 import type { CallContext, DuplexStream } from '../wire/index.ts';
-import type { Complaints } from './complaints.ts';
 import { envelopeProblem, exclusionEnd, helloProblem, type Identity } from './hello.ts';
+import type { Complaints } from './log-throttle.ts';
 import type { PeerObserver } from './observer.ts';
 import type { PeerGreeting, PeerReceiver } from './transport.ts';
 

@@ -24,7 +24,7 @@
 
 import { type Configuration, isJoint, isSame } from './configuration.ts';
 import type { MemberId } from './member-id.ts';
-import type { Refusal } from './refusal.ts';
+import type { Refusal } from './rejection.ts';
 
 /** One step. A promotion is addVoter of a learner, a demotion addLearner of a voter; removing takes either. */
 export interface MemberChange {

@@ -25,6 +25,6 @@ export type { ProgressState } from './progress.ts';
 export type { ProposeResult } from './proposal.ts';
 export { bootstrapped, JOINING, Raft } from './raft.ts';
 export type * from './ready.ts';
-export { REFUSALS, type Refusal } from './refusal.ts';
+export { REFUSALS, type Refusal } from './rejection.ts';
 export type { RaftOptions } from './state.ts';
 export type { TransferResult } from './transfer.ts';

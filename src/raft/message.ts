@@ -9,7 +9,7 @@ import type { Bytes } from '../base/index.ts';
 import type { ConfigurationChange } from './conf-change.ts';
 import type { Entry, SnapshotMark } from './entry.ts';
 import type { MemberId } from './member-id.ts';
-import type { Refusal } from './refusal.ts';
+import type { Refusal } from './rejection.ts';
 
 /** Identifies a forwarded proposal or a read until it is answered. A restarted member begins with other tickets. */
 export type Ticket = number;

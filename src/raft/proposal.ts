@@ -11,7 +11,7 @@ import type { Configuration } from './configuration.ts';
 import { entryBytes } from './entry.ts';
 import type { MessageOf, Proposal, ProposeAnswer, Ticket } from './message.ts';
 import { majority } from './quorum.ts';
-import type { Refusal } from './refusal.ts';
+import type { Refusal } from './rejection.ts';
 import { appendOwn, type EntryContent, hurry } from './replication.ts';
 import type { Leadership, RaftState } from './state.ts';
 

@@ -20,13 +20,13 @@ import {
   type SavedSnapshot,
 } from '../node/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
-import type { Arrivals } from './arrivals.ts';
-import type { CopiedState } from './copied-state.ts';
-import type { CopyDisk } from './copy-disk.ts';
-import type { Lag } from './lag.ts';
-import type { Questions } from './questions.ts';
-import type { Rights } from './rights.ts';
-import type { Upstream } from './upstream.ts';
+import type { Rights } from './auth/permissions.ts';
+import type { CopiedState } from './copy/copied-state.ts';
+import type { CopyDisk } from './copy/copy-disk.ts';
+import type { Lag } from './copy/lag.ts';
+import type { Arrivals } from './copy/revision-waiters.ts';
+import type { Questions } from './upstream/revision-requests.ts';
+import type { Upstream } from './upstream/upstream.ts';
 
 export interface ReplicaMemberOptions {
   readonly clusterId: bigint;
@@ -48,7 +48,7 @@ export class ReplicaMember implements Member {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly isLearner = false;
-  /** Always off: rights.ts asks the upstream what a caller may see. */
+  /** Always off: permissions.ts asks the upstream what a caller may see. */
   readonly auth: AuthStore = new AuthStore({ getState: () => undefined, putState: () => undefined });
   readonly upstreamAuth: Pick<Rights, 'isOn'>;
   readonly identification: Identification;

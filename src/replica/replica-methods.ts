@@ -16,11 +16,11 @@ import {
   watchMethod,
 } from '../rpc/index.ts';
 import type { Method, Methods } from '../wire/index.ts';
-import { type ForwardOptions, forwarded } from './forward.ts';
-import { Permits, rangeIn, rangesInTxn } from './permits.ts';
+import { Permits, rangeIn, rangesInTxn } from './auth/authorizer.ts';
 import type { Replica } from './replica.ts';
 import { SplitWatch, type SplitWatchOptions } from './split-watch.ts';
-import type { Upstream } from './upstream.ts';
+import { type ForwardOptions, forwarded } from './upstream/forward.ts';
+import type { Upstream } from './upstream/upstream.ts';
 
 export interface ReplicaMethodsOptions {
   readonly replica: Replica;

@@ -13,21 +13,21 @@ import type { Complaints } from '../peer/index.ts';
 import type { BackendOptions, Disk, Tables } from '../storage/index.ts';
 import { WatchableStore } from '../watch/index.ts';
 import { CallError } from '../wire/index.ts';
-import { Arrivals } from './arrivals.ts';
-import { CompactionNews } from './compaction-news.ts';
-import { CopiedState } from './copied-state.ts';
-import { CopyDisk } from './copy-disk.ts';
-import { copyState, oldestRevision } from './copy-state.ts';
-import { type Copy, ReplicaDirectory } from './directory.ts';
-import { Follower } from './follower.ts';
-import type { HeldKeys } from './held-keys.ts';
-import { Lag } from './lag.ts';
-import { isAway } from './link.ts';
-import { Questions } from './questions.ts';
+import { Rights } from './auth/permissions.ts';
+import { CompactionNews } from './copy/compaction-tracker.ts';
+import type { HeldKeys } from './copy/copied-keys.ts';
+import { CopiedState } from './copy/copied-state.ts';
+import { CopyDisk } from './copy/copy-disk.ts';
+import { copyState, oldestRevision } from './copy/copy-state.ts';
+import { type Copy, ReplicaDirectory } from './copy/directory.ts';
+import { Lag } from './copy/lag.ts';
+import { Follower } from './copy/replicator.ts';
+import { Arrivals } from './copy/revision-waiters.ts';
 import { ReplicaMember } from './replica-member.ts';
-import { Rights } from './rights.ts';
-import { ANSWER_MS_MAX, RANGE_METHOD, type Upstream } from './upstream.ts';
-import { CompactedUpstreamError } from './upstream-watch.ts';
+import { isAway } from './upstream/link.ts';
+import { Questions } from './upstream/revision-requests.ts';
+import { ANSWER_MS_MAX, RANGE_METHOD, type Upstream } from './upstream/upstream.ts';
+import { CompactedUpstreamError } from './upstream/upstream-watch.ts';
 
 /** What the console of the cluster shows about a replica. */
 export interface Introduction {

@@ -16,7 +16,13 @@
 import { type Bytes, Fifo, type KeyRange, rangeOf } from '../base/index.ts';
 import { decodeWatchRequest } from '../codec/index.ts';
 import type { CallContext, CallMetadata, CallStatus, DuplexHandler, DuplexStream, Message } from '../wire/index.ts';
-import { beginsWithEvents, encodeWatchProgress, progressUpTo, readWatchAnswer, withWatchId } from './messages.ts';
+import {
+  beginsWithEvents,
+  encodeWatchProgress,
+  progressUpTo,
+  readWatchAnswer,
+  withWatchId,
+} from './upstream/messages.ts';
 
 export interface SplitWatchOptions {
   readonly here: DuplexHandler;

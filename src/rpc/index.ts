@@ -4,7 +4,6 @@
  * and elections.
  */
 
-export { able } from './able.ts';
 export { Callers } from './auth/callers.ts';
 export { GUARD_TABLE } from './auth/guard-table.ts';
 export { JwtTokens } from './auth/jwt-tokens.ts';
@@ -14,9 +13,9 @@ export { type ConsoleCallsOptions, consoleCalls } from './http/console/calls.ts'
 export { type FoundKey, firstKeysIn, rangeOfPrefix } from './http/console/children.ts';
 export { distinct, followersOf } from './http/console/cluster.ts';
 export type { JsonAnswer } from './http/console/json-call.ts';
-export { childrenAsked, prefixOf } from './http/console/keys-asked.ts';
+export { childrenAsked, prefixOf } from './http/console/key-request.ts';
 export { LEASE_KEYS_MAX, type LeasesAsked, leasesAsked } from './http/console/leases.ts';
-export * from './http/console/member-answers.ts';
+export * from './http/console/member-calls.ts';
 export { consoleSite } from './http/console/site.ts';
 export { gatewayExchanges } from './http/gateway/gateway.ts';
 export { gatewayMissing } from './http/gateway/missing.ts';
@@ -27,9 +26,10 @@ export { LeaderBound } from './leader-bound.ts';
 export { maintenanceMethods } from './maintenance.ts';
 export { encodeMessage, int64Of, uint64Of } from './message.ts';
 export * from './method-table.ts';
+export { able } from './preconditions.ts';
 export * from './services.ts';
 export type { SentObserver } from './watch/send-turn.ts';
 export { REPLICA_METADATA } from './watch/server-watch-stream.ts';
+export type { Permit } from './watch/watch-authorizer.ts';
 export { watchMethod } from './watch/watch-method.ts';
-export type { Permit } from './watch/watch-permit.ts';
 export type { WatchOptions } from './watch/watch-service.ts';

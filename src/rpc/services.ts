@@ -4,7 +4,6 @@ import { assert, type Clock, type Failpoints } from '../base/index.ts';
 import type { Member } from '../node/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
 import type { Method, Methods } from '../wire/index.ts';
-import { able } from './able.ts';
 import type { Callers } from './auth/callers.ts';
 import { guarded } from './auth/guard.ts';
 import type { JwtTokens } from './auth/jwt-tokens.ts';
@@ -17,6 +16,7 @@ import { LeaderBound } from './leader-bound.ts';
 import { leaseMethods } from './lease.ts';
 import { maintenanceMethods } from './maintenance.ts';
 import { METHOD_TABLE } from './method-table.ts';
+import { able } from './preconditions.ts';
 import { electionMethods } from './recipes/election.ts';
 import { lockMethods } from './recipes/lock.ts';
 

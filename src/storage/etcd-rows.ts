@@ -1,11 +1,11 @@
 /** Records in blocks of table files as rows for etcd. wasm/records.ts does the work, for many blocks with one call. */
 
 import type { Bytes } from '../base/index.ts';
-import type { TakeRecord } from './backend.ts';
+import type { TakeRecord } from './backend/backend.ts';
+import { RECORD_KEY_BYTES } from './backend/record-key.ts';
 import { compiled, compiledMemory, FREE_FROM, SLACK_BYTES } from './compiled.ts';
 import type { LevelRows } from './level-block.ts';
 import { BLOCK_BYTES_MAX, BLOCKS_BYTES_MAX, type Blocks } from './level-table-file.ts';
-import { RECORD_KEY_BYTES } from './record-key.ts';
 
 /** A block may become so many times as long when it is decompressed. */
 const RATIO_MAX = 32;

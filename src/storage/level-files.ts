@@ -8,11 +8,11 @@
 
 import { readFileSync } from 'node:fs';
 import { type Bytes, bytesOf, EMPTY_BYTES } from '../base/index.ts';
-import { BackendDamagedError } from './backend.ts';
+import { BackendDamagedError } from './backend/backend.ts';
+import type { Row, TableView } from './backend/ordered-table.ts';
 import { LevelRows } from './level-block.ts';
 import { filesInManifest, type LevelFile, levelFilePath } from './level-manifest.ts';
 import { type Blocks, LevelTableFile } from './level-table-file.ts';
-import type { Row, TableView } from './ordered-table.ts';
 
 /** Rows and bytes passed in one step of a scan. Deleted and replaced rows count, too. */
 const SCAN_ROWS = 1000;

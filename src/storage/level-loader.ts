@@ -6,12 +6,12 @@
  */
 
 import { type Bytes, keyOf } from '../base/index.ts';
-import { SnapshotDamagedError } from './backend.ts';
+import { SnapshotDamagedError } from './backend/backend.ts';
+import type { RecordSource, TableLoader } from './backend/ordered-table.ts';
+import { recordKey } from './backend/record-key.ts';
 import type { LeafRecords } from './leaf-records.ts';
 import { type LevelFileJob, type LevelFileWritten, written } from './level-file-writer.ts';
 import { encodeManifest, levelFilePath, type NewLevelFile } from './level-manifest.ts';
-import type { RecordSource, TableLoader } from './ordered-table.ts';
-import { recordKey } from './record-key.ts';
 
 /** So much makes a file, before it is compressed. What LevelDB writes out of its memory is about as large. */
 const FILE_BYTES: number = 8 * 1024 * 1024;

@@ -11,8 +11,8 @@
  */
 
 import type { Bytes } from '../base/index.ts';
+import { encodeLevelLog, levelLogRecords } from './backend/level-log.ts';
 import { FIRST_PUT, KEY_TRAILER_BYTES } from './level-block.ts';
-import { encodeLevelLog, levelLogRecords } from './level-log.ts';
 import { VarintReader, varint } from './varint.ts';
 
 export function levelFilePath(directory: string, number: number): string {

@@ -9,9 +9,9 @@
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { type Bytes, EMPTY_BYTES, equalBytes } from '../base/index.ts';
-import { BackendDamagedError } from './backend.ts';
+import { BackendDamagedError } from './backend/backend.ts';
+import { maskedCrc } from './backend/level-log.ts';
 import { LevelRows, readUint32 } from './level-block.ts';
-import { maskedCrc } from './level-log.ts';
 import { decompressSnappy } from './snappy.ts';
 import { VarintReader } from './varint.ts';
 

@@ -16,8 +16,8 @@
 
 import { assert, type Bytes } from '../base/index.ts';
 import { quickCrc32c } from '../codec/index.ts';
-import { DataDirectoryError, SnapshotDamagedError } from './backend.ts';
-import type { Row, TableView } from './ordered-table.ts';
+import { DataDirectoryError, SnapshotDamagedError } from './backend/backend.ts';
+import type { Row, TableView } from './backend/ordered-table.ts';
 import {
   BACKEND_FORMAT,
   decodeChecked,
@@ -26,9 +26,9 @@ import {
   STATE_KEYS_FROM,
   STATE_KEYS_TO,
   type Summary,
-} from './record-encoding.ts';
-import { recordHash } from './record-hash.ts';
-import { mainOfKey, RECORD_KEYS_FROM, RECORD_KEYS_TO, recordKey, subOfKey } from './record-key.ts';
+} from './backend/record-encoding.ts';
+import { recordHash } from './backend/record-hash.ts';
+import { mainOfKey, RECORD_KEYS_FROM, RECORD_KEYS_TO, recordKey, subOfKey } from './backend/record-key.ts';
 
 /** The largest chunk that the transport accepts. */
 export const STATE_CHUNK_BYTES_MAX: number = 256 * 1024;

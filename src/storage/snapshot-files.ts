@@ -10,9 +10,9 @@
  */
 
 import { type Bytes, bytesOf, equalBytes, keyOf } from '../base/index.ts';
-import { type Applied, type DurableBackend, SnapshotDamagedError } from './backend.ts';
-import type { Disk, DiskFile } from './disk.ts';
-import type { IndexFile } from './index-file.ts';
+import { type Applied, type DurableBackend, SnapshotDamagedError } from './backend/backend.ts';
+import type { IndexFile } from './datadir/index-file.ts';
+import type { Disk, DiskFile } from './disk/disk.ts';
 import { STATE_CHUNK_BYTES_MAX } from './snapshot-encoding.ts';
 import { openStateFiles } from './state-files.ts';
 

@@ -5,9 +5,8 @@
 
 import { type Bytes, bytesOf } from '../base/index.ts';
 import type { StoreMark } from '../mvcc/index.ts';
-import { type Applied, SnapshotDamagedError } from './backend.ts';
-import type { RecordPlace } from './leaf-records.ts';
-import type { RecordSource, Row, TableLoader } from './ordered-table.ts';
+import { type Applied, SnapshotDamagedError } from './backend/backend.ts';
+import type { RecordSource, Row, TableLoader } from './backend/ordered-table.ts';
 import {
   encodeChecked,
   encodeSummary,
@@ -16,10 +15,11 @@ import {
   SUMMARY_KEY,
   stateKey,
   writeRecordValue,
-} from './record-encoding.ts';
-import { recordHash } from './record-hash.ts';
-import { recordKey } from './record-key.ts';
-import { RecordTotals } from './record-totals.ts';
+} from './backend/record-encoding.ts';
+import { recordHash } from './backend/record-hash.ts';
+import { recordKey } from './backend/record-key.ts';
+import { RecordTotals } from './backend/record-totals.ts';
+import type { RecordPlace } from './leaf-records.ts';
 import { SnapshotReader } from './snapshot-encoding.ts';
 
 export interface StateRows {

@@ -2,8 +2,8 @@
 
 import { type Bytes } from '../base/index.ts';
 import { quickCrc32c } from '../codec/index.ts';
-import { SnapshotDamagedError } from './backend.ts';
-import { decodeSummary } from './record-encoding.ts';
+import { SnapshotDamagedError } from './backend/backend.ts';
+import { decodeSummary } from './backend/record-encoding.ts';
 import { SnapshotReader } from './snapshot-encoding.ts';
 
 export interface SnapshotSummary {

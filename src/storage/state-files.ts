@@ -1,11 +1,7 @@
 /** A snapshot of the state that is read from a copy of LevelDB's files, mostly in a thread of its own. */
 
 import { isMainThread } from 'node:worker_threads';
-import { BackendDamagedError, type StatePlace, type TakeEtcdRows, type TakeRecord } from './backend.ts';
-import { etcdRows, takeEachRow } from './etcd-rows.ts';
-import { KEY_TRAILER_BYTES, type LevelRows } from './level-block.ts';
-import { type BlockTaker, LevelFiles } from './level-files.ts';
-import { BLOCKS_BYTES_MAX } from './level-table-file.ts';
+import { BackendDamagedError, type StatePlace, type TakeEtcdRows, type TakeRecord } from './backend/backend.ts';
 import {
   decodeSummary,
   isRecordValue,
@@ -13,12 +9,23 @@ import {
   RECORD_HEAD_BYTES,
   SUMMARY_KEY,
   type Summary,
-} from './record-encoding.ts';
-import { recordHash } from './record-hash.ts';
-import { mainInKey, RECORD_KEY_BYTES, RECORD_KEYS_FROM, RECORD_KEYS_TO, recordKey, subInKey } from './record-key.ts';
-import { RecordTotals } from './record-totals.ts';
+} from './backend/record-encoding.ts';
+import { recordHash } from './backend/record-hash.ts';
+import {
+  mainInKey,
+  RECORD_KEY_BYTES,
+  RECORD_KEYS_FROM,
+  RECORD_KEYS_TO,
+  recordKey,
+  subInKey,
+} from './backend/record-key.ts';
+import { RecordTotals } from './backend/record-totals.ts';
+import { EMPTY_SUMMARY } from './backend/table-summary.ts';
+import { etcdRows, takeEachRow } from './etcd-rows.ts';
+import { KEY_TRAILER_BYTES, type LevelRows } from './level-block.ts';
+import { type BlockTaker, LevelFiles } from './level-files.ts';
+import { BLOCKS_BYTES_MAX } from './level-table-file.ts';
 import { TableSnapshot } from './table-snapshot.ts';
-import { EMPTY_SUMMARY } from './table-summary.ts';
 
 /** A store with fewer records is read sooner through LevelDB. To copy its files takes as long as 5,000 records. */
 export const FILES_RECORDS_MIN = 10_000;

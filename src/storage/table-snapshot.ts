@@ -2,8 +2,14 @@
 
 import type { Bytes } from '../base/index.ts';
 import type { ScannedRecord, StoreMark } from '../mvcc/index.ts';
-import { type Applied, BackendDamagedError, type Item, type StateSnapshot, type TakeRecord } from './backend.ts';
-import type { Row, TableView } from './ordered-table.ts';
+import {
+  type Applied,
+  BackendDamagedError,
+  type Item,
+  type StateSnapshot,
+  type TakeRecord,
+} from './backend/backend.ts';
+import type { Row, TableView } from './backend/ordered-table.ts';
 import {
   decodeChecked,
   decodeRecord,
@@ -12,9 +18,9 @@ import {
   RECORD_HEAD_BYTES,
   type Summary,
   stateKey,
-} from './record-encoding.ts';
-import { RECORD_KEYS_FROM, RECORD_KEYS_TO } from './record-key.ts';
-import { RecordTotals } from './record-totals.ts';
+} from './backend/record-encoding.ts';
+import { RECORD_KEYS_FROM, RECORD_KEYS_TO } from './backend/record-key.ts';
+import { RecordTotals } from './backend/record-totals.ts';
 import { encodeSnapshot } from './snapshot-encoding.ts';
 
 /** Open snapshots. Each keeps LevelDB from freeing what was deleted meanwhile. */

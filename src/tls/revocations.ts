@@ -8,7 +8,7 @@
 import { X509Certificate } from 'node:crypto';
 import { originOf, type RevocationList } from './revocation-list.ts';
 import { authorityOf } from './shown-chain.ts';
-import { systemAuthorities } from './system-authorities.ts';
+import { systemAuthorities } from './system-cas.ts';
 
 /** A certificate with those above it, up to one that signed itself or whose issuer is unknown. */
 export interface ChainedCertificate {

@@ -1,8 +1,8 @@
 /** Watchers and what they are told. Start at watchable-store.ts. */
 
-export { WATCH_DELAY_BOUNDS_MS, type WatchDelays } from './delays.ts';
 export type { ReplicaDescription, WatcherDescription } from './describe.ts';
 export type { WatchGauges } from './gauges.ts';
+export { WATCH_DELAY_BOUNDS_MS, type WatchDelays } from './latencies.ts';
 export * from './limits.ts';
 export type { Pace } from './pace.ts';
 export { SharedEvent } from './shared-event.ts';

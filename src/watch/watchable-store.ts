@@ -13,7 +13,6 @@
 
 import { type Clock, type Failpoints, Fifo, InvariantError, type Key, type Timer } from '../base/index.ts';
 import type { Event, History } from '../mvcc/index.ts';
-import { WatchDelays } from './delays.ts';
 import {
   describeReplicas,
   describeSlowest,
@@ -23,6 +22,7 @@ import {
 } from './describe.ts';
 import { Gathering } from './gathering.ts';
 import type { WatchGauges } from './gauges.ts';
+import { WatchDelays } from './latencies.ts';
 import { ENDED_PER_TURN_MAX, REVISION_LIMITS, type RevisionLimits } from './limits.ts';
 import { SyncLoop, VictimLoop } from './loops.ts';
 import { moveVictims } from './move-victims.ts';

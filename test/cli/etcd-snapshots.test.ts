@@ -13,8 +13,8 @@
 import { compare } from 'bcryptjs';
 import { expect, test } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
-import { snapshotStatus } from '../../src/cli/snapshot-status.ts';
-import type { AppliedState } from '../../src/node/applied-state.ts';
+import { snapshotStatus } from '../../src/cli/snapshot/snapshot-status.ts';
+import type { AppliedState } from '../../src/node/apply/applied-state.ts';
 import { hashKvAt, keysAt, restored, withSample } from '../support/restored-state.ts';
 
 const sample = (name: string): URL => new URL(`../storage/testdata/etcd/${name}.db.gz`, import.meta.url);

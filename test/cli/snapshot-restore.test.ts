@@ -4,7 +4,7 @@ import { stat, truncate } from 'node:fs/promises';
 import { compare } from 'bcryptjs';
 import { expect, test } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
-import { SNAPSHOT_USAGE, snapshotCommand } from '../../src/cli/snapshot-command.ts';
+import { SNAPSHOT_USAGE, snapshotCommand } from '../../src/cli/snapshot/snapshot-command.ts';
 import { hashKvAt, keysAt, restored, withSample } from '../support/restored-state.ts';
 
 /**

@@ -1,9 +1,9 @@
 /** Accepted arguments, and the errors for all others. */
 
 import { afterAll, describe, expect, test } from 'vitest';
-import { addressOf } from '../../src/client/endpoint.ts';
 import { ClientError, connect, get, put, type TransportOptions } from '../../src/client/index.ts';
-import { Transport } from '../../src/client/transport.ts';
+import { addressOf } from '../../src/client/transport/endpoint.ts';
+import { Transport } from '../../src/client/transport/transport.ts';
 
 const client = connect({ endpoints: ['127.0.0.1:1'], deadlineMs: 100 });
 afterAll(() => client.close());

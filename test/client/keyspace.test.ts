@@ -4,7 +4,7 @@ import { type Arbitrary, array, assert, constant, constantFrom, oneof, pre, prop
 import { expect, test } from 'vitest';
 import { bytesOf, inRange, keyOf, rangeOf } from '../../src/base/index.ts';
 import type { Extent } from '../../src/client/index.ts';
-import { Keyspace, WHOLE_STORE } from '../../src/client/keyspace.ts';
+import { Keyspace, WHOLE_STORE } from '../../src/client/kv/keyspace.ts';
 
 /** Few different bytes, so that keys are near each other; those at both ends among them. */
 const text = (minLength: number): Arbitrary<Uint8Array> =>

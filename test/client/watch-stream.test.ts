@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { StreamListeners } from '../../src/client/connection.ts';
-import { WHOLE_STORE } from '../../src/client/keyspace.ts';
-import type { Transport } from '../../src/client/transport.ts';
-import { WatchStream } from '../../src/client/watch-stream.ts';
+import { WHOLE_STORE } from '../../src/client/kv/keyspace.ts';
+import type { StreamListeners } from '../../src/client/transport/connection.ts';
+import type { Transport } from '../../src/client/transport/transport.ts';
+import { WatchStream } from '../../src/client/watch/watch-stream.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { signal } from '../support/signal.ts';
 

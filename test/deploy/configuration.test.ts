@@ -8,9 +8,9 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments, parse as parseYaml } from 'yaml';
-import { parse } from '../../src/cli/parse.ts';
-import { readReplicaFlags } from '../../src/cli/replica-flags.ts';
-import { bootstrapProblem } from '../../src/cli/server-config.ts';
+import { parse } from '../../src/config/parse.ts';
+import { readReplicaFlags } from '../../src/config/replica-flags.ts';
+import { bootstrapProblem } from '../../src/config/server-config.ts';
 import { hasTools } from '../support/tools.ts';
 import { TOP, textOf } from './project.ts';
 

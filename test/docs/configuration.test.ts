@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Flag } from '../../src/cli/flag.ts';
-import { FLAGS } from '../../src/cli/flag-table.ts';
+import type { Flag } from '../../src/config/flags/flag.ts';
+import { FLAGS } from '../../src/config/flags/flag-table.ts';
 
 const page = readFileSync(resolve(import.meta.dirname, '../../docs/configuration.md'), 'utf8');
 

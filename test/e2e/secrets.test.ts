@@ -1,4 +1,4 @@
-/** The check that every test file makes at its end (test/support/untold.ts): it finds a log that has a secret in it. */
+/** The check that every test file makes at its end (test/support/secret-scan.ts): it finds a log that has a secret in it. */
 
 import { expect, test } from 'vitest';
 import { Authority } from '../../cluster/certificates/index.ts';
@@ -35,7 +35,7 @@ test('ordinary log lines are not taken for secrets', () => {
     '127.0.0.1:2380',
     '/etcdserverpb.Auth/Authenticate',
     '8e9e05c52164694d',
-    'node/lease-keeper.ts:12',
+    'node/lease/lease-keeper.ts:12',
   ])
     expect(secretsIn(inLog(text))).toEqual([]);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { AutoCompaction, type AutoCompactionMode } from '../../src/node/auto-compaction.ts';
+import { AutoCompaction, type AutoCompactionMode } from '../../src/node/maintenance/auto-compaction.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const MINUTE = 60_000;

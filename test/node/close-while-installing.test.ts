@@ -5,8 +5,8 @@
 
 import { expect, test } from 'vitest';
 import { EMPTY_BYTES, SeededPrng } from '../../src/base/index.ts';
-import type { LogOwner } from '../../src/node/log.ts';
-import { RaftLog } from '../../src/node/raft-log.ts';
+import type { LogOwner } from '../../src/node/log/log.ts';
+import { RaftLog } from '../../src/node/log/raft-log.ts';
 import { configurationOf, JOINING, LIMITS_DEFAULT, Raft } from '../../src/raft/index.ts';
 import { Wal } from '../../src/storage/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';

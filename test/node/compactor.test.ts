@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { bytesOf, type Clock } from '../../src/base/index.ts';
 import { Store } from '../../src/mvcc/index.ts';
-import { Compactor } from '../../src/node/compactor.ts';
+import { Compactor } from '../../src/node/maintenance/compactor.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { RecordMap } from '../support/record-map.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
-import { Defragmentation } from '../../src/node/defragmentation.ts';
+import { Defragmentation } from '../../src/node/maintenance/defragmentation.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';

@@ -7,7 +7,7 @@ import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Outcome } from '../../src/node/index.ts';
 import { encodeMessage } from '../../src/rpc/message.ts';
 import { BackendFailedError } from '../../src/storage/index.ts';
-import { SPARE_RETRY_MS } from '../../src/storage/wal-segment.ts';
+import { SPARE_RETRY_MS } from '../../src/storage/wal/wal-segment.ts';
 import { MemoryCluster } from '../support/memory-cluster.ts';
 
 /** A pair that fills a third of a log file. */

@@ -5,7 +5,7 @@ import { raftId } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { CHECKPOINT_INTERVAL_MS, LEASE_EXPIRIES_PER_SECOND_MAX } from '../../src/lease/index.ts';
 import type { Outcome } from '../../src/node/index.ts';
-import { LEASE_TICK_MS } from '../../src/node/lease-keeper.ts';
+import { LEASE_TICK_MS } from '../../src/node/lease/lease-keeper.ts';
 import {
   ELECTION_TICKS,
   MemoryCluster,

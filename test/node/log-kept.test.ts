@@ -6,9 +6,9 @@
 import { expect, test } from 'vitest';
 import { present, SeededPrng } from '../../src/base/index.ts';
 import { storedEntry, storedHardState } from '../../src/codec/index.ts';
-import { CHECKPOINT_BYTES, Checkpointer } from '../../src/node/checkpointer.ts';
-import type { LogOwner } from '../../src/node/log.ts';
-import { RaftLog } from '../../src/node/raft-log.ts';
+import { CHECKPOINT_BYTES, Checkpointer } from '../../src/node/log/checkpointer.ts';
+import type { LogOwner } from '../../src/node/log/log.ts';
+import { RaftLog } from '../../src/node/log/raft-log.ts';
 import type { PeerReceiver } from '../../src/peer/index.ts';
 import { bootstrapped, type Entry, LIMITS_DEFAULT, Raft } from '../../src/raft/index.ts';
 import { Wal } from '../../src/storage/index.ts';

@@ -5,7 +5,7 @@ import { bytesOf } from '../../src/base/index.ts';
 import { encodeAlarm, encodeCompaction, encodeLeaseGrant, encodeLeaseRevoke } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Outcome, Proposal } from '../../src/node/index.ts';
-import type { MemoryLimits } from '../../src/node/memory-quota.ts';
+import type { MemoryLimits } from '../../src/node/quota/memory-quota.ts';
 import { encodeMessage } from '../../src/rpc/message.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import type { Bytes, RequestError } from '../../src/base/index.ts';
-import { ProposalQueue, type ProposalQueueOptions, WAITING_BYTES_MAX } from '../../src/node/proposal-queue.ts';
+import { ProposalQueue, type ProposalQueueOptions, WAITING_BYTES_MAX } from '../../src/node/propose/proposal-queue.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const LEADERLESS_MS = 5000;

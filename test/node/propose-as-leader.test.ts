@@ -6,8 +6,8 @@
 import { expect, test } from 'vitest';
 import { SeededPrng } from '../../src/base/index.ts';
 import { storedEntry, storedHardState } from '../../src/codec/index.ts';
-import type { LogOwner, Proposed } from '../../src/node/log.ts';
-import { RaftLog } from '../../src/node/raft-log.ts';
+import type { LogOwner, Proposed } from '../../src/node/log/log.ts';
+import { RaftLog } from '../../src/node/log/raft-log.ts';
 import { bootstrapped, type Entry, LIMITS_DEFAULT, Raft } from '../../src/raft/index.ts';
 import { openDataDirectory } from '../../src/storage/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { type Bytes, present, RequestError } from '../../src/base/index.ts';
 import { decodeInternalRequest, decodePut, ProtocolError } from '../../src/codec/index.ts';
-import type { Proposed, ReplicatedLog } from '../../src/node/log.ts';
+import type { Proposed, ReplicatedLog } from '../../src/node/log/log.ts';
 import type { Outcome, Proposal } from '../../src/node/member.ts';
-import { PROPOSALS_PENDING_MAX, Proposer } from '../../src/node/proposer.ts';
+import { PROPOSALS_PENDING_MAX, Proposer } from '../../src/node/propose/proposer.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const PUT: Proposal = { kind: 'put', request: Uint8Array.of(0x0a, 1, 0x6b) };

@@ -5,7 +5,7 @@ import { bytesOf, SILENT_LOGGER } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Alarm } from '../../src/machine/index.ts';
 import type { Proposal } from '../../src/node/member.ts';
-import { Quota } from '../../src/node/quota.ts';
+import { Quota } from '../../src/node/quota/quota.ts';
 import { encodeMessage } from '../../src/rpc/message.ts';
 
 const QUOTA_BYTES = 1_000_000;

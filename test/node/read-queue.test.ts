@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ReadQueue } from '../../src/node/read-queue.ts';
+import { ReadQueue } from '../../src/node/read/read-queue.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const LIMIT_MS = 1000;

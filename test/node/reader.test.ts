@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Reader, type ReaderOptions } from '../../src/node/reader.ts';
+import { Reader, type ReaderOptions } from '../../src/node/read/reader.ts';
 import { rangeOperation } from '../support/range-operation.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 

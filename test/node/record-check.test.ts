@@ -3,7 +3,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { present, SILENT_LOGGER } from '../../src/base/index.ts';
-import { type CheckedBackend, RecordCheck } from '../../src/node/record-check.ts';
+import { type CheckedBackend, RecordCheck } from '../../src/node/maintenance/record-check.ts';
 import { LevelTable, RecordBackend } from '../../src/storage/index.ts';
 import { openFilesIn } from '../support/open-files.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';

@@ -5,10 +5,10 @@
 
 import { afterEach, expect, test, vi } from 'vitest';
 import { bytesOf, type Prng, SeededPrng, SILENT_LOGGER } from '../../src/base/index.ts';
-import type { AppliedState } from '../../src/node/applied-state.ts';
-import { SavedIndex } from '../../src/node/saved-index.ts';
+import type { AppliedState } from '../../src/node/apply/applied-state.ts';
+import { SavedIndex } from '../../src/node/apply/saved-index.ts';
+import { IndexFile } from '../../src/storage/datadir/index-file.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
-import { IndexFile } from '../../src/storage/index-file.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { keysAt } from '../support/restored-state.ts';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { SimpleTokens, TOKENS_MAX } from '../../src/node/simple-tokens.ts';
+import { SimpleTokens, TOKENS_MAX } from '../../src/node/auth/simple-tokens.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 test('a busy token is renewed with each use, but not moved', () => {

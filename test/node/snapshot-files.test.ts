@@ -4,12 +4,14 @@ import { createHash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type Bytes, bytesOf, keyOf, type Logger, present, SILENT_LOGGER } from '../../src/base/index.ts';
-import type { AppliedState } from '../../src/node/applied-state.ts';
+import type { AppliedState } from '../../src/node/apply/applied-state.ts';
+import { SavedIndex } from '../../src/node/apply/saved-index.ts';
 import { RealClock } from '../../src/node/real-clock.ts';
-import { SavedIndex } from '../../src/node/saved-index.ts';
-import { SnapshotInstall } from '../../src/node/snapshot-install.ts';
-import { takeSnapshot } from '../../src/node/take-snapshot.ts';
+import { SnapshotInstall } from '../../src/node/snapshot/snapshot-install.ts';
+import { takeSnapshot } from '../../src/node/snapshot/take-snapshot.ts';
 import { configurationOf } from '../../src/raft/index.ts';
+import { decodeChecked, encodeChecked, noteKey } from '../../src/storage/backend/record-encoding.ts';
+import { recordKey } from '../../src/storage/backend/record-key.ts';
 import {
   type DataDirectory,
   FILES_RECORDS_MIN,
@@ -19,8 +21,6 @@ import {
   SnapshotDamagedError,
 } from '../../src/storage/index.ts';
 import { filesInManifest } from '../../src/storage/level-manifest.ts';
-import { decodeChecked, encodeChecked, noteKey } from '../../src/storage/record-encoding.ts';
-import { recordKey } from '../../src/storage/record-key.ts';
 import { chunksOf, given, openSmall } from '../suites/snapshot.suite.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { openFilesIn } from '../support/open-files.ts';

@@ -2,7 +2,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import type { StoreHash } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Alarm } from '../../src/machine/index.ts';
-import { differing } from '../../src/node/store-comparison.ts';
+import { differing } from '../../src/node/maintenance/store-comparison.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 
 const EVERY_MS = 5000;

@@ -3,8 +3,8 @@
 import { expect, test } from 'vitest';
 import { bytesOf } from '../../src/base/index.ts';
 import { Store } from '../../src/mvcc/index.ts';
-import { Reader } from '../../src/node/reader.ts';
-import type { StoreParts } from '../../src/node/replaceable-store.ts';
+import type { StoreParts } from '../../src/node/apply/replaceable-store.ts';
+import { Reader } from '../../src/node/read/reader.ts';
 import { FILES_RECORDS_MIN, LevelTable, RecordBackend } from '../../src/storage/index.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';

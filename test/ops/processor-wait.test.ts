@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
-import { processorWait } from '../../src/ops/processor-wait.ts';
+import { processorWait } from '../../src/ops/cpu-wait.ts';
 
 test('a thread that waits for a processor is measured', async () => {
   const waitedMs = processorWait();

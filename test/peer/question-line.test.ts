@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { RealClock } from '../../src/node/index.ts';
 import { ASK_METHOD } from '../../src/peer/hello.ts';
-import { QuestionLine } from '../../src/peer/question-line.ts';
+import { QuestionLine } from '../../src/peer/request-channel.ts';
 import { ClientConnection, NativeServer } from '../../src/wire/index.ts';
 import { bytes, echo, text, WireFixture } from '../support/wire-fixture.ts';
 

@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest';
 import { Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { copyState } from '../../src/replica/copy-state.ts';
-import { HeldKeys } from '../../src/replica/held-keys.ts';
-import { ANSWER_MS_MAX } from '../../src/replica/upstream.ts';
+import { HeldKeys } from '../../src/replica/copy/copied-keys.ts';
+import { copyState } from '../../src/replica/copy/copy-state.ts';
+import { ANSWER_MS_MAX } from '../../src/replica/upstream/upstream.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';

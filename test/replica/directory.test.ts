@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
-import { ReplicaDirectory } from '../../src/replica/directory.ts';
-import { HeldKeys } from '../../src/replica/held-keys.ts';
+import { HeldKeys } from '../../src/replica/copy/copied-keys.ts';
+import { ReplicaDirectory } from '../../src/replica/copy/directory.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
 import { UNGATHERED } from '../support/ungathered.ts';

@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { restoreFile } from '../../src/cli/snapshot-restore.ts';
-import { snapshotStatus } from '../../src/cli/snapshot-status.ts';
+import { restoreFile } from '../../src/cli/snapshot/snapshot-restore.ts';
+import { snapshotStatus } from '../../src/cli/snapshot/snapshot-status.ts';
 import { connect, del, put } from '../../src/client/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { takePorts } from '../support/ports.ts';

@@ -3,8 +3,8 @@
 import { expect } from 'vitest';
 import { type Bytes, type Clock, Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import type { Connection, ConnectionCall } from '../../src/replica/link.ts';
-import { RANGE_METHOD, Upstream, WATCH_METHOD } from '../../src/replica/upstream.ts';
+import type { Connection, ConnectionCall } from '../../src/replica/upstream/link.ts';
+import { RANGE_METHOD, Upstream, WATCH_METHOD } from '../../src/replica/upstream/upstream.ts';
 import type { CallListener } from '../../src/wire/index.ts';
 
 interface Script {

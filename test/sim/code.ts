@@ -69,8 +69,8 @@ const NARROWED: readonly Patch[] = [
     "const joint = change.kind === 'enterJoint' ||",
     "const joint = change.changes.every(({ kind }) => kind !== 'remove') ||",
   ),
-  narrowed('node/applier.ts', 'SLICE_ENTRIES_MAX = 256', 'SLICE_ENTRIES_MAX = 2'),
-  narrowed('node/proposal-queue.ts', 'BATCH_ENTRIES_MAX = 512', 'BATCH_ENTRIES_MAX = 3'),
+  narrowed('node/apply/applier.ts', 'SLICE_ENTRIES_MAX = 256', 'SLICE_ENTRIES_MAX = 2'),
+  narrowed('node/propose/proposal-queue.ts', 'BATCH_ENTRIES_MAX = 512', 'BATCH_ENTRIES_MAX = 3'),
 ];
 
 const WIDE: SimulatedCode = { boot, openDataDirectory, replica, rpc, callStatusOf };

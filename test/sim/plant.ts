@@ -17,7 +17,7 @@ export interface Patch {
 const SRC = fileURLToPath(new URL('../../src', import.meta.url));
 const MODULES = fileURLToPath(new URL('../../node_modules', import.meta.url));
 /** Above members and replicas, and not needed. */
-const ABOVE: readonly string[] = ['client', 'cli', 'console'];
+const ABOVE: readonly string[] = ['client', 'config', 'server', 'cli', 'console'];
 /** Imports nothing of src, is large, and is never patched: one for all. */
 const SHARED: readonly string[] = ['gen'];
 

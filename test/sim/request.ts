@@ -6,8 +6,8 @@
 import { type Bytes, bytesOf, KEY_INFINITY, type KeyRange, unreachable } from '../../src/base/index.ts';
 import { type InternalKind, ProtoReader } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
+import { machineRequest } from '../../src/node/apply/machine-request.ts';
 import type { Proposal } from '../../src/node/index.ts';
-import { machineRequest } from '../../src/node/machine-request.ts';
 
 /** The requests of clients. The history can compute the effect of each. */
 export type Change =

@@ -8,7 +8,7 @@
 
 import { type Bytes, below, type Prng, Status } from '../../src/base/index.ts';
 import { joined } from '../../src/codec/index.ts';
-import type { Connection, ConnectionCall } from '../../src/replica/link.ts';
+import type { Connection, ConnectionCall } from '../../src/replica/upstream/link.ts';
 import type {
   CallContext,
   CallListener,

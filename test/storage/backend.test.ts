@@ -1,6 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { below, present, SeededPrng } from '../../src/base/index.ts';
+import { encodeChecked, SUMMARY_KEY } from '../../src/storage/backend/record-encoding.ts';
+import { recordKey } from '../../src/storage/backend/record-key.ts';
 import {
   BATCH_BYTES_ENOUGH,
   BATCH_INTERVAL_MS,
@@ -12,8 +14,6 @@ import {
   RecordBackend,
   ROOM_RETRY_MS,
 } from '../../src/storage/index.ts';
-import { encodeChecked, SUMMARY_KEY } from '../../src/storage/record-encoding.ts';
-import { recordKey } from '../../src/storage/record-key.ts';
 import { backendSuite, bytes, scanned, text } from '../suites/backend.suite.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Bytes, bytesOf, crc32c } from '../../src/base/index.ts';
-import { IndexFile, IndexFileDamagedError } from '../../src/storage/index-file.ts';
+import { IndexFile, IndexFileDamagedError } from '../../src/storage/datadir/index-file.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 
 const BLOCKS = [1, 70_000, 1_100_000, 5].map((length) => new Uint8Array(length).fill(length % 251));

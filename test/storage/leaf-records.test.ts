@@ -6,9 +6,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Bytes, below, bytesOf, crc32c, SeededPrng } from '../../src/base/index.ts';
 import { BoltReader, BoltWriter, encodeRevisionKey } from '../../src/codec/index.ts';
 import { decodeKeyValue, encodeKeyValue } from '../../src/mvcc/index.ts';
+import { decodeRecord } from '../../src/storage/backend/record-encoding.ts';
 import { LevelTable, LevelTables } from '../../src/storage/index.ts';
 import type { LeafRecords } from '../../src/storage/leaf-records.ts';
-import { decodeRecord } from '../../src/storage/record-encoding.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 
 const SEED = Number(process.env['LEAF_SEED'] ?? 20_261_224);

@@ -6,8 +6,8 @@
 import { copyFile, link, mkdir, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { present } from '../../src/base/index.ts';
+import { encodeLevelLog, type LevelLogRest, levelLogRecords } from '../../src/storage/backend/level-log.ts';
 import { BackendDamagedError, DataDirectoryError, LevelTable, RecordBackend } from '../../src/storage/index.ts';
-import { encodeLevelLog, type LevelLogRest, levelLogRecords } from '../../src/storage/level-log.ts';
 import { bytes, scanned } from '../suites/backend.suite.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 import { UNGATHERED } from '../support/ungathered.ts';

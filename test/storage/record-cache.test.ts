@@ -3,9 +3,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { present } from '../../src/base/index.ts';
-import { RecordCache } from '../../src/storage/record-cache.ts';
-import { isRecordValue } from '../../src/storage/record-encoding.ts';
-import { recordHash } from '../../src/storage/record-hash.ts';
+import { RecordCache } from '../../src/storage/backend/record-cache.ts';
+import { isRecordValue } from '../../src/storage/backend/record-encoding.ts';
+import { recordHash } from '../../src/storage/backend/record-hash.ts';
 
 const MIB = 1024 * 1024;
 const SEED = 20_260_103;

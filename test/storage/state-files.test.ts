@@ -4,7 +4,8 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Bytes, below, crc32c, present, SeededPrng } from '../../src/base/index.ts';
 import { decodeRevisionKey } from '../../src/codec/index.ts';
-import { hashFiles } from '../../src/node/hash-files.ts';
+import { hashFiles } from '../../src/node/maintenance/hash-files.ts';
+import { linkTables } from '../../src/storage/backend/level-copy.ts';
 import {
   BackendDamagedError,
   FILES_RECORDS_MIN,
@@ -15,7 +16,6 @@ import {
   type StateSnapshot,
   type TakeRecord,
 } from '../../src/storage/index.ts';
-import { linkTables } from '../../src/storage/level-copy.ts';
 import type { FilesSnapshot } from '../../src/storage/state-files.ts';
 import { openFilesIn } from '../support/open-files.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';

@@ -2,8 +2,8 @@
 
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { Wal } from '../../src/storage/wal.ts';
-import { ZEROS_PAUSE_MS } from '../../src/storage/wal-zeros.ts';
+import { Wal } from '../../src/storage/wal/wal.ts';
+import { ZEROS_PAUSE_MS } from '../../src/storage/wal/wal-zeros.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 

@@ -1,6 +1,6 @@
 /** A disk on which one operation fails with an input/output error, or all from that one on. */
 
-import type { Disk, DiskFile } from '../../src/storage/disk.ts';
+import type { Disk, DiskFile } from '../../src/storage/disk/disk.ts';
 
 export class FailingDisk implements Disk {
   readonly #disk: Disk;

@@ -21,7 +21,7 @@ import {
   type NodeSettings,
 } from '../../src/node/index.ts';
 import { type PeerTransport } from '../../src/peer/index.ts';
-import type { Disk } from '../../src/storage/disk.ts';
+import type { Disk } from '../../src/storage/disk/disk.ts';
 import { type DataDirectory, openDataDirectory } from '../../src/storage/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { MemoryNetwork } from './memory-network.ts';

@@ -10,7 +10,7 @@
  */
 
 import { assert, type Bytes, below, type Prng, pick } from '../../src/base/index.ts';
-import type { Disk, DiskFile } from '../../src/storage/disk.ts';
+import type { Disk, DiskFile } from '../../src/storage/disk/disk.ts';
 
 const SECTOR_BYTES = 512;
 

@@ -1,7 +1,7 @@
 /** LevelDB's twin in memory. A crash takes any number of the newest batches that were not flushed. */
 
 import { type Bytes, below, type Prng } from '../../src/base/index.ts';
-import type { OrderedTable, Row, TableBatch, TableView } from '../../src/storage/ordered-table.ts';
+import type { OrderedTable, Row, TableBatch, TableView } from '../../src/storage/backend/ordered-table.ts';
 
 const CHUNK_ROWS = 100;
 

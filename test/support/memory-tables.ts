@@ -1,7 +1,7 @@
 /** The twin of LevelTables. A crash strikes each of its tables, and may bring back ruins of those that were removed. */
 
 import { below, type Prng } from '../../src/base/index.ts';
-import type { OrderedTable, Tables } from '../../src/storage/ordered-table.ts';
+import type { OrderedTable, Tables } from '../../src/storage/backend/ordered-table.ts';
 import { MemoryTable } from './memory-table.ts';
 
 export class MemoryTables implements Tables {

@@ -1,7 +1,7 @@
 /** Parses flags, variables and a file as the server does, for tests. */
 
 import { expect } from 'vitest';
-import { type Parsed, parse, type ServerConfig } from '../../src/cli/index.ts';
+import { type Parsed, parse, type ServerConfig } from '../../src/config/index.ts';
 
 const RUNTIME = { node: 'v20.20.2', platform: 'linux', architecture: 'x64', version: '0.1.0', commit: undefined };
 

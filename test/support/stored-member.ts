@@ -11,9 +11,9 @@ import {
   type TxnOperation,
   type TxnResult,
 } from '../../src/mvcc/index.ts';
-import { AppliedState } from '../../src/node/applied-state.ts';
+import { AppliedState } from '../../src/node/apply/applied-state.ts';
+import { machineRequest } from '../../src/node/apply/machine-request.ts';
 import type { LeaseAccess, Outcome, Proposal } from '../../src/node/index.ts';
-import { machineRequest } from '../../src/node/machine-request.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { WatchableStore } from '../../src/watch/index.ts';
 import { FakeMember } from './fake-member.ts';

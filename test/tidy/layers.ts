@@ -1,8 +1,9 @@
 /**
  * Who may import whom, as a table. Imports run strictly downward, through each folder's door (its index.ts):
  *
- *     embedded
- *     cli
+ *     cli  embedded
+ *     server
+ *     config
  *     replica
  *     rpc       client (base and gen only)       console (nothing: it runs in browsers and knows the protocol only)
  *     node
@@ -30,8 +31,9 @@ const LEVELS: readonly (readonly string[])[] = [
   ['node'],
   ['rpc', 'client', 'console'],
   ['replica'],
-  ['cli'],
-  ['embedded'],
+  ['config'],
+  ['server'],
+  ['cli', 'embedded'],
 ];
 
 const LEVEL: ReadonlyMap<string, number> = new Map(
@@ -65,7 +67,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   protobufjs: ['gen', 'codec', 'rpc', 'client'],
   uplot: ['console'],
   vite: ['build', 'console'],
-  yaml: ['cli'],
+  yaml: ['config'],
 };
 
 /**

@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from 'vitest';
-import { FLAGS, type Flag } from '../../src/cli/index.ts';
+import { FLAGS, type Flag } from '../../src/config/index.ts';
 import { optionOf } from '../../src/embedded/options.ts';
 
 const COLUMNS = 120;

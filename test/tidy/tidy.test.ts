@@ -27,7 +27,7 @@ const FORBIDDEN = [
     'mvcc must not import watch: imports run strictly downward',
   ],
   [
-    'src/storage/wal.ts',
+    'src/storage/wal/wal.ts',
     "import { Logger } from '../ops/index.ts';",
     'storage must not import ops: imports run strictly downward',
   ],
@@ -38,7 +38,7 @@ const FORBIDDEN = [
     'rpc must not import client: imports run strictly downward',
   ],
   ['src/base/key.ts', "import { etcdserverpb } from '../gen/etcd.js';", 'base is pure and must not import gen'],
-  ['src/client/kv.ts', "import { Store } from '../mvcc/index.ts';", 'client may import base and gen only, not mvcc'],
+  ['src/client/kv/kv.ts', "import { Store } from '../mvcc/index.ts';", 'client may import base and gen only, not mvcc'],
   [
     'cluster/local.ts',
     "import { main } from '../src/cli/index.ts';",
@@ -47,7 +47,7 @@ const FORBIDDEN = [
   [
     'src/node/node.ts',
     "import { Wal } from '../storage/wal.ts';",
-    'src/storage/wal.ts is not the door of storage: import src/storage/index.ts',
+    'src/storage/wal/wal.ts is not the door of storage: import src/storage/index.ts',
   ],
   ['src/node/node.ts', "import { twin } from '../../test/support/twin.ts';", 'src must not import test'],
   ['src/node/node.ts', "const local = await import('../../cluster/index.ts');", 'src must not import cluster'],
@@ -61,7 +61,7 @@ const FORBIDDEN = [
 const ALLOWED = [
   ['src/watch/watcher.ts', "import { Event } from '../mvcc/index.ts';\nimport { a } from './group.ts';"],
   ['src/wire/grpc-js/server.ts', "import * as grpc from '@grpc/grpc-js';\nimport type { Methods } from '../port.ts';"],
-  ['src/cli/server.ts', "import { Node } from '../node/index.ts';\nimport { argv } from 'node:process';"],
+  ['src/server/member-server.ts', "import { Node } from '../node/index.ts';\nimport { argv } from 'node:process';"],
   ['src/codec/kv.ts', "import { etcdserverpb } from '../gen/etcd.js';\n// import { Wal } from '../storage/index.ts';"],
   ['src/codec/kv.ts', "const text = `import x from 'leftpad'`;\nconst other = \"\\nimport 'leftpad';\";"],
   ['cluster/local.ts', "import { Client } from '../src/client/index.ts';\nimport { spawn } from 'node:child_process';"],
@@ -124,7 +124,7 @@ describe('planted violations', () => {
     ];
     for (const text of impure) {
       expect(broken(purity, 'src/mvcc/store.ts', `const a = ${text};`), text).toHaveLength(1);
-      expect(broken(purity, 'src/storage/wal.ts', `const a = ${text};`), text).toEqual([]);
+      expect(broken(purity, 'src/storage/wal/wal.ts', `const a = ${text};`), text).toEqual([]);
     }
     const pure = [
       '// never a Date',

@@ -8,7 +8,7 @@ import type { Member } from '../../node/index.ts';
 import { type CallContext, type Message, type Method, type SendStream, Writable } from '../../wire/index.ts';
 import { headerOf } from '../header.ts';
 import { decodeMessage, encodeMessage, headerFields, int64Of } from '../message.ts';
-import { Line, type Place, type RecipeOptions } from './line.ts';
+import { Line, type Place, type RecipeOptions } from './wait-queue.ts';
 
 export function electionMethods(member: Member, options: RecipeOptions): readonly (readonly [string, Method])[] {
   const election = new ElectionService(member, options);

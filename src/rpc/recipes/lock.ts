@@ -9,8 +9,8 @@ import type { Member } from '../../node/index.ts';
 import type { CallContext, Message, Method } from '../../wire/index.ts';
 import { headerOf } from '../header.ts';
 import { decodeMessage, encodeMessage, headerFields, int64Of } from '../message.ts';
-import { Line, type RecipeOptions } from './line.ts';
-import { Neighbours } from './neighbours.ts';
+import { Neighbours } from './local-services.ts';
+import { Line, type RecipeOptions } from './wait-queue.ts';
 
 export function lockMethods(member: Member, options: RecipeOptions): readonly (readonly [string, Method])[] {
   return [

@@ -33,14 +33,14 @@ import {
   watchIdOf,
 } from '../../watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream, Message } from '../../wire/index.ts';
+import { NO_SUCH_WATCHER, REFUSALS, refusalOf } from './cancel-reasons.ts';
 import { Delivery } from './delivery.ts';
 import { RUN_BYTES_MAX } from './large-events.ts';
 import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
-import { NO_SUCH_WATCHER, REFUSALS, refusalOf } from './refusals.ts';
 import type { Control } from './response-encoder.ts';
 import type { Sending, Sent } from './send-turn.ts';
-import { type Permit, WatchPermit } from './watch-permit.ts';
+import { type Permit, WatchPermit } from './watch-authorizer.ts';
 import type { WatchService } from './watch-service.ts';
 
 /** Answers that may wait in ctrlStream. At this number the stream is not read. */

@@ -9,7 +9,7 @@ import type { SharedTurn } from '../shared-turn.ts';
 import type { PermissionReview } from './permission-review.ts';
 import type { HeaderSource, ResponseEncoder } from './response-encoder.ts';
 import type { SendTurn, SentObserver } from './send-turn.ts';
-import type { Permit } from './watch-permit.ts';
+import type { Permit } from './watch-authorizer.ts';
 
 export interface WatchOptions {
   readonly watchable: WatchableStore;

@@ -13,7 +13,6 @@ import type { Duplex } from 'node:stream';
 import { AscendingMap, type Bytes, type Clock, Status } from '../../base/index.ts';
 import { HeldBytes } from '../held-bytes.ts';
 import type { CallStatus, Message } from '../port.ts';
-import { answerStatus, NO_STATUS } from './answer-status.ts';
 import { type CallHost, type CallListener, ClientCall } from './client-call.ts';
 import {
   ConnectionError,
@@ -30,6 +29,7 @@ import { HeaderDecoder } from './header-decoder.ts';
 import { Keepalive } from './keepalive.ts';
 import { CONNECTION_WINDOW_BYTES, HEADER_LIST_BYTES_MAX } from './limits.ts';
 import { headersFrame } from './response-headers.ts';
+import { answerStatus, NO_STATUS } from './response-status.ts';
 import { clientSettings, INITIAL_SETTINGS, settingsAfter, windowAdded } from './settings.ts';
 import { Transmitter } from './transmitter.ts';
 import { Turn } from './turn.ts';

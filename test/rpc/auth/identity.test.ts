@@ -4,7 +4,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { SignJWT, UnsecuredJWT } from 'jose';
 import { describe, expect, test } from 'vitest';
 import { RequestError } from '../../../src/base/index.ts';
-import { SimpleTokens } from '../../../src/node/simple-tokens.ts';
+import { SimpleTokens } from '../../../src/node/auth/simple-tokens.ts';
 import { PASSWORDS_WAITING_MAX } from '../../../src/rpc/auth/passwords.ts';
 import { JwtTokens, Passwords } from '../../../src/rpc/index.ts';
 import type { CallContext } from '../../../src/wire/index.ts';

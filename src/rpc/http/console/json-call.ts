@@ -14,7 +14,7 @@ import {
 } from '../../../wire/index.ts';
 import type { Callers } from '../../auth/callers.ts';
 import { errorBody, httpStatusOf } from '../gateway/http-status.ts';
-import { answer } from './answer.ts';
+import { answer } from './response.ts';
 
 const REQUEST_BYTES_MAX: number = 64 * 1024;
 

@@ -8,8 +8,8 @@
 
 import { SERVER_VERSION } from '../../../base/index.ts';
 import type { ExchangeHandler, HttpExchange } from '../../../wire/index.ts';
-import { answer, refuse } from './answer.ts';
 import { ConsoleFiles } from './files.ts';
+import { answer, refuse } from './response.ts';
 import { refusalOfCall, refusalOfName } from './visitor.ts';
 
 export interface ConsoleSiteOptions {

@@ -10,7 +10,7 @@
  */
 
 import { type HttpExchange, hostNameOf, isKnownHost, isOf } from '../../../wire/index.ts';
-import type { Refusal } from './answer.ts';
+import type { Refusal } from './response.ts';
 
 /** Why a request for a page is refused, if it is. `hosts` are the names that this member goes by; '*' is any. */
 export function refusalOfName(exchange: HttpExchange, hosts: ReadonlySet<string>): Refusal | undefined {

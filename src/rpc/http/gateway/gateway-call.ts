@@ -17,8 +17,8 @@ import type {
   MethodObserver,
 } from '../../../wire/index.ts';
 import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
-import { jsonOf } from './json-answer.ts';
-import { jsonPieces, PIECE_BYTES } from './json-pieces.ts';
+import { jsonPieces, PIECE_BYTES } from './json-chunks.ts';
+import { jsonOf } from './json-response.ts';
 import type { Shape } from './shape.ts';
 
 const JSON_HEADERS = { 'Content-Type': 'application/json', 'Grpc-Metadata-Content-Type': 'application/grpc' };

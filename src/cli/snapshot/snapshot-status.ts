@@ -1,0 +1,76 @@
+/** Prints figures of a saved snapshot, in the formats of `etcdutl snapshot status`. */
+
+import { SERVER_VERSION } from '../../base/index.ts';
+import { summarizeEtcd } from '../../codec/index.ts';
+import { summarize } from '../../storage/index.ts';
+import { type SnapshotFile, withSnapshotFile } from './snapshot-file.ts';
+
+type StatusFormat = 'simple' | 'table' | 'json' | 'fields';
+
+/** Rejects if the file cannot be read, is damaged, or has changed since it was saved. */
+export async function snapshotStatus(path: string, format: StatusFormat): Promise<string> {
+  return withSnapshotFile(path, async (file) => {
+    // etcd's own database has no hash.
+    if (file.hasHash) await file.checkHash();
+    return told(await statusOf(file), format);
+  });
+}
+
+interface Status {
+  readonly hash: number;
+  readonly revision: number;
+  readonly totalKey: number;
+  readonly totalSize: number;
+  readonly version: string;
+}
+
+async function statusOf(file: SnapshotFile): Promise<Status> {
+  if (file.format === 'etcd') {
+    const { revision, keys, crc, version } = summarizeEtcd(file.database());
+    return { hash: crc, revision, totalKey: keys, totalSize: file.bytes, version };
+  }
+  const { revision, records, crc } = await summarize(file.chunks());
+  return { hash: crc, revision, totalKey: records, totalSize: file.bytes, version: SERVER_VERSION };
+}
+
+function told(status: Status, format: StatusFormat): string {
+  const { hash, revision, totalKey, totalSize, version } = status;
+  switch (format) {
+    case 'simple':
+      return `${hash.toString(16)}, ${revision}, ${totalKey}, ${sizeText(totalSize)}, ${version}\n`;
+    case 'json':
+      return `${JSON.stringify(status)}\n`;
+    case 'fields':
+      return `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKey}\n"Size" : ${totalSize}\n"Version" : "${version}"\n`;
+    case 'table':
+      return boxed(
+        ['HASH', 'REVISION', 'TOTAL KEYS', 'TOTAL SIZE', 'STORAGE VERSION'],
+        [hash.toString(16), String(revision), String(totalKey), sizeText(totalSize), version],
+      );
+    default:
+      return format satisfies never;
+  }
+}
+
+const UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];
+
+/** '2.1 MB': thousands, one digit behind the point below ten. A half is rounded to the even number, as etcdutl does. */
+function sizeText(bytes: number): string {
+  const power = bytes < 10 ? 0 : Math.min(UNITS.length - 1, Math.floor(Math.log10(bytes) / 3));
+  const value = Math.floor((bytes / 1000 ** power) * 10 + 0.5) / 10;
+  if (bytes >= 10 && value < 10) return `${value.toFixed(1)} ${UNITS[power]}`;
+  const below = Math.floor(value);
+  return `${value - below === 0.5 ? below + (below % 2) : Math.round(value)} ${UNITS[power]}`;
+}
+
+function boxed(head: readonly string[], row: readonly string[]): string {
+  const widths = head.map((title, i) => Math.max(title.length, row[i]?.length ?? 0));
+  const rule = `+${widths.map((width) => '-'.repeat(width + 2)).join('+')}+`;
+  const centred = (text: string, width: number): string => {
+    const left = Math.floor((width - text.length) / 2);
+    return ' '.repeat(left) + text + ' '.repeat(width - text.length - left);
+  };
+  const titles = `|${head.map((title, i) => ` ${centred(title, widths[i] ?? 0)} `).join('|')}|`;
+  const cells = `|${row.map((text, i) => ` ${text.padStart(widths[i] ?? 0)} `).join('|')}|`;
+  return [rule, titles, rule, cells, rule, ''].join('\n');
+}

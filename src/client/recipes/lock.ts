@@ -1,0 +1,163 @@
+/**
+ * Locks between processes. The keys are those of etcd's recipes, so they exclude `etcdctl lock NAME` and Go's
+ * concurrency.NewMutex(session, NAME).
+ *
+ *     await using lock = await client.lock('jobs/nightly', { timeoutMs: 5000 });
+ *     await client.put('report', text, { fence: lock });
+ *
+ *     lock               NAME/<lease>           waits for all before it
+ *     write lock         NAME/write/<lease>     waits for all before it under NAME/
+ *     read lock          NAME/read/<lease>      waits for the writers before it
+ */
+
+import type { Bytes } from '../../base/index.ts';
+import type { ClientCalls } from '../calls.ts';
+import { ClientError } from '../error.ts';
+import { type BytesInput, checkName } from '../kv/key-input.ts';
+import { LeaseLostError } from '../lease/lease.ts';
+import { Session } from '../lease/session.ts';
+import { checkNames, type Names } from '../options.ts';
+import { printAs } from '../printing.ts';
+import { Patience, WAIT, type WaitOptions } from '../transport/deadline.ts';
+import type { Fence } from './fence.ts';
+import { enterLine, type Place, untilChanged, whoIsBefore } from './wait-queue.ts';
+
+/** Options of locks and of `Election.campaign`. */
+export interface LockOptions extends WaitOptions {
+  /**
+   * Milliseconds to wait. Then the promise rejects with a ClientError whose code is `deadlineExceeded`. 0: take the
+   * lock only if it is free. Without it there is no limit.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** Seconds until others get the lock of a holder that has died. Default: 10. */
+  readonly ttl?: number | undefined;
+}
+
+const LOCK: Names<LockOptions> = { ttl: true, ...WAIT };
+
+/** The keys of a kind of lock. */
+export interface LineOptions {
+  readonly name: string;
+  /** The prefix of the holder's key, without the last slash. */
+  readonly own: string;
+  /** The prefix of the keys that it waits for. */
+  readonly others: string;
+  readonly value: BytesInput;
+}
+
+/** A lock that is held. It ends with `release`, or when its lease is lost: `signal` tells. */
+export class Lock implements Fence, AsyncDisposable {
+  readonly name: string;
+  /** The key of this holder, with the prefix of `client.within`. */
+  readonly key: Bytes;
+  /**
+   * The revision at which the key was created. Each holder has a greater one than those before, so other systems can
+   * refuse a holder that is out of date. For writes to the store there is `{ fence: lock }`.
+   */
+  readonly revision: number;
+  readonly #session: Session;
+
+  /** @internal */
+  constructor(client: ClientCalls, name: string, place: Place, session: Session) {
+    this.name = name;
+    this.key = client.keyInStore(place.key);
+    this.revision = place.revision;
+    this.#session = session;
+  }
+
+  /** The id of the lock's lease. Keys that are put with it are deleted when the lock ends. */
+  get lease(): bigint {
+    return this.#session.lease;
+  }
+
+  /** Aborted when the lock is lost. The reason is a LeaseLostError or a ClientError. `release` does not abort it. */
+  get signal(): AbortSignal {
+    return this.#session.signal;
+  }
+
+  /** Whether the lock is certainly held at this moment, by the clock of this process. */
+  get isHeld(): boolean {
+    return this.#session.isAlive;
+  }
+
+  /**
+   * Releases the lock for the next one. If no server can be reached, the next one gets it when the TTL has passed. Does
+   * not reject, and may be called again.
+   */
+  release(): Promise<void> {
+    return this.#session.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  static {
+    printAs('Lock', Lock.prototype, ({ name, revision, isHeld }) => ({ name, revision, isHeld }));
+  }
+}
+
+export interface Turn {
+  readonly place: Place;
+  readonly session: Session;
+}
+
+/**
+ * Waits in line for the caller's turn. If its lease is lost meanwhile, because no server could be reached for example,
+ * it goes to the end of the line with another one. If it rejects, the caller has left the line.
+ */
+export async function takeTurn(client: ClientCalls, line: LineOptions, options: LockOptions): Promise<Turn> {
+  checkNames('a lock', options, LOCK);
+  const patience = new Patience(`'${line.name}' was not free`, options);
+  try {
+    for (;;) {
+      try {
+        return await standInLine(client, line, options.ttl, patience);
+      } catch (error) {
+        const isLost =
+          error instanceof LeaseLostError || (error instanceof ClientError && error.code === 'leaseNotFound');
+        if (!isLost || patience.signal.aborted) throw error;
+      }
+    }
+  } finally {
+    patience.end();
+  }
+}
+
+/** Rejects with a LeaseLostError if the lease is lost. */
+async function standInLine(
+  client: ClientCalls,
+  { own, others, value }: LineOptions,
+  ttl: number | undefined,
+  patience: Patience,
+): Promise<Turn> {
+  const session = await Session.begin(client, { ttl, signal: patience.signal });
+  const both = new Patience('', { signal: patience.signal });
+  both.follow(session.signal);
+  const { signal } = both;
+  try {
+    const place = await enterLine(client, `${own}/${session.lease.toString(16)}`, value, session.lease, signal);
+    for (;;) {
+      const before = await whoIsBefore(client, place, others, signal);
+      if (before === undefined) return { place, session };
+      if (patience.isNone) throw patience.tooLate();
+      await untilChanged(client, before.key, { startRevision: before.revision + 1, filters: ['noPut'], signal });
+    }
+  } catch (error) {
+    // Leaves the line.
+    await session.abandon();
+    throw error;
+  } finally {
+    both.end();
+  }
+}
+
+export type LockKind = 'exclusive' | 'read' | 'write';
+
+export async function acquire(client: ClientCalls, name: string, kind: LockKind, options: LockOptions): Promise<Lock> {
+  checkName(name);
+  const own = kind === 'exclusive' ? name : `${name}/${kind}`;
+  const others = kind === 'read' ? `${name}/write/` : `${name}/`;
+  const { place, session } = await takeTurn(client, { name, own, others, value: '' }, options);
+  return new Lock(client, name, place, session);
+}

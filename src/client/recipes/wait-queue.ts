@@ -1,0 +1,101 @@
+/**
+ * Lines of processes that wait for the same lock. Each process has its own key under a common prefix, and the keys are
+ * ordered by their creation. etcd's recipes (clientv3/concurrency) do the same, so Go programs wait in the same line:
+ *
+ *     jobs/694d9c  created at 12     has its turn
+ *     jobs/694da1  created at 15     waits until jobs/694d9c is gone
+ *     jobs/694db0  created at 19     waits until jobs/694da1 is gone, and looks again
+ *
+ * A key is deleted with its owner's lease. So a process that has died holds up the others for at most its TTL.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClientCalls } from '../calls.ts';
+import { ClientError, CompactedError } from '../error.ts';
+import type { BytesInput } from '../kv/key-input.ts';
+import { get, type OperationResult, put } from '../kv/kv.ts';
+import { LeaseLostError } from '../lease/lease.ts';
+import type { KeyValue } from '../message.ts';
+import { isReasonToLeave, retryWaitMs } from '../transport/retry.ts';
+import type { WatchOptions } from '../watch/watch-stream.ts';
+
+export interface Place {
+  /** The key as the client sees it, without its prefix. */
+  readonly key: string;
+  readonly lease: bigint;
+  /** The revision at which the key was created. */
+  readonly revision: number;
+}
+
+/** Creates a key at the end of the line. Repeats that until it succeeds, or until `signal` is aborted. */
+export async function enterLine(
+  client: ClientCalls,
+  key: string,
+  value: BytesInput,
+  lease: bigint,
+  signal: AbortSignal,
+): Promise<Place> {
+  // This write can be repeated safely: only this lease uses the key, and the compare lets it be created only once.
+  const { succeeded, revision, results } = await persistently(signal, () =>
+    client.txn(
+      {
+        compare: [{ key, target: 'create', result: '=', to: 0 }],
+        success: [put(key, value, { lease })],
+        failure: [get(key)],
+      },
+      { signal },
+    ),
+  );
+  const [own] = keysOf(results[0]);
+  return { key, lease, revision: succeeded || own === undefined ? revision : own.createRevision };
+}
+
+/**
+ * Finds the last key under `prefix` that was created before this one. Rejects with a LeaseLostError if this one is
+ * gone.
+ */
+export async function whoIsBefore(
+  client: ClientCalls,
+  { key, lease, revision }: Place,
+  prefix: string,
+  signal: AbortSignal,
+): Promise<{ readonly key: Uint8Array; readonly revision: number } | undefined> {
+  const before = { prefix: true, maxCreateRevision: revision - 1, keysOnly: true, limit: 1 } as const;
+  const answer = await persistently(signal, () =>
+    client.txn(
+      { success: [get(key), get(prefix, { ...before, sort: { by: 'create', order: 'descend' } })] },
+      { signal },
+    ),
+  );
+  const [own] = keysOf(answer.results[0]);
+  if (own?.createRevision !== revision) throw new LeaseLostError(lease, `${key} is gone`);
+  const [last] = keysOf(answer.results[1]);
+  return last === undefined ? undefined : { key: last.key, revision: answer.revision };
+}
+
+/** Resolves to true with the first event of a watch, and to false if events may be missing. */
+export async function untilChanged(client: ClientCalls, key: BytesInput, options: WatchOptions): Promise<boolean> {
+  try {
+    for await (const _event of client.watchPromptly(key, options)) return true;
+  } catch (error) {
+    if (!(error instanceof CompactedError)) throw error;
+  }
+  return false;
+}
+
+/** Repeats a call until a server answers it. Only for calls that can be repeated safely. */
+export async function persistently<T>(signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!(error instanceof ClientError) || !isReasonToLeave(error)) throw error;
+      await sleep(retryWaitMs(attempt));
+      signal?.throwIfAborted();
+    }
+  }
+}
+
+function keysOf(result: OperationResult | undefined): readonly KeyValue[] {
+  return result?.kind === 'get' ? result.kvs : [];
+}

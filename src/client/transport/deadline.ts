@@ -1,0 +1,75 @@
+/** Ends a wait when a time has passed, or when one of several signals is aborted. Call `end` when the wait is over. */
+
+import { longTimer, Status, type Timer } from '../../base/index.ts';
+import { ClientError } from '../error.ts';
+import { checkSignal, type Names } from '../options.ts';
+import { REAL_CLOCK } from '../real-clock.ts';
+import { reasonOf } from './connection.ts';
+
+/** Limits of a wait. */
+export interface WaitOptions {
+  /**
+   * Milliseconds to wait. Then the promise rejects with a ClientError whose code is `deadlineExceeded`. Without it
+   * there is no limit.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the wait: the promise rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export const WAIT: Names<WaitOptions> = { timeoutMs: true, signal: true };
+
+export class Patience {
+  readonly #controller = new AbortController();
+  readonly #followed: { readonly signal: AbortSignal; readonly abort: () => void }[] = [];
+  readonly #timer: Timer | undefined;
+  readonly #what: string;
+  readonly #timeoutMs: number | undefined;
+
+  /** `what` is the first half of the error's text: 'the lock was not free'. */
+  constructor(what: string, { timeoutMs, signal }: WaitOptions) {
+    checkSignal(signal);
+    this.#what = what;
+    this.#timeoutMs = timeoutMs;
+    const end = (): void => this.#controller.abort(this.tooLate());
+    if (timeoutMs && timeoutMs < Infinity) this.#timer = longTimer(timeoutMs, end, REAL_CLOCK.after);
+    if (signal) this.follow(signal);
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** Whether the caller does not want to wait at all. */
+  get isNone(): boolean {
+    return this.#timeoutMs === 0;
+  }
+
+  tooLate(): ClientError {
+    return new ClientError(Status.deadlineExceeded, `${this.#what} within ${this.#timeoutMs} ms`);
+  }
+
+  /** Ends the wait with this signal too. */
+  follow(signal: AbortSignal): void {
+    const abort = (): void => this.#controller.abort(reasonOf(signal));
+    if (signal.aborted) abort();
+    signal.addEventListener('abort', abort, { once: true });
+    this.#followed.push({ signal, abort });
+  }
+
+  end(): void {
+    this.#timer?.cancel();
+    for (const { signal, abort } of this.#followed) signal.removeEventListener('abort', abort);
+  }
+}
+
+/** Settles like `work`, or rejects with the signal's reason before. The work goes on. */
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (!signal) return work;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(reasonOf(signal));
+    if (signal.aborted) abort();
+    signal.addEventListener('abort', abort, { once: true });
+    work.finally(() => signal.removeEventListener('abort', abort)).then(resolve, reject);
+  });
+}

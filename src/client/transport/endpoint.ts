@@ -1,0 +1,116 @@
+/**
+ * Endpoints, written as etcdctl takes them:
+ *
+ *     127.0.0.1            127.0.0.1:2379
+ *     http://db:4000/      db:4000
+ *     https://db           db:2379, in TLS
+ *     ::1                  [::1]:2379
+ *     a,b:4000             a:2379 and b:4000
+ *     unix:/run/db.sock    as it stands; so are all other schemes that gRPC resolves
+ */
+
+import { type ChannelOptions, credentials, Client as GrpcClient } from '@grpc/grpc-js';
+import { textOf } from '../kv/key-input.ts';
+
+/** Certificates and options of TLS. Certificates and keys are PEM text. */
+export interface ClientTls {
+  /** The authorities whose certificates are accepted. Default: those of Node.js. */
+  readonly ca?: string | undefined;
+  /** The certificate of this client; `key` belongs to it. */
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+  /** The host name in the servers' certificates, if it is not that of the endpoint. */
+  readonly serverName?: string | undefined;
+  /** False: accept any certificate of a server. Only for tests. Default: true. */
+  readonly verifies?: boolean | undefined;
+}
+
+interface Address {
+  /** As gRPC wants it. */
+  readonly target: string;
+  readonly scheme: 'http' | 'https' | undefined;
+}
+
+const PORT_DEFAULT = 2379;
+/** Schemes of gRPC itself. */
+const RESOLVED_BY_GRPC = /^(?:dns|unix|ipv4|ipv6):/;
+const HTTP = /^(?:(?<scheme>https?):\/\/)?(?<host>\[[0-9a-f:.%]+\]|[^[\]:/\s]+)(?::(?<port>\d+))?(?:\/.*)?$/i;
+const BARE_IPV6 = /^[0-9a-f]*:[0-9a-f.]*:[0-9a-f:.]*$/i;
+
+const CHANNEL_OPTIONS: ChannelOptions = {
+  // Answers are as large as what was asked for; the server has its own limits for requests.
+  'grpc.max_receive_message_length': -1,
+  'grpc.max_send_message_length': -1,
+  // grpc-js would keep the messages of long streams to send them again.
+  'grpc.enable_retries': 0,
+  // Without pings a network that drops packets gives no sign at all. etcd allows one every 5 s while a call is open.
+  'grpc.keepalive_time_ms': 10_000,
+  'grpc.keepalive_timeout_ms': 5_000,
+  'grpc.initial_reconnect_backoff_ms': 50,
+  'grpc.min_reconnect_backoff_ms': 50,
+  'grpc.max_reconnect_backoff_ms': 1_000,
+  // Each transport has connections of its own.
+  'grpc.use_local_subchannel_pool': 1,
+  'grpc-node.flow_control_window': 1024 * 1024,
+};
+
+/** Returns the single endpoints. Throws a TypeError that says what is wanted. */
+export function endpointsOf(endpoints: readonly string[]): string[] {
+  if (!Array.isArray(endpoints)) {
+    const example = typeof endpoints === 'string' ? `: ['${String(endpoints)}']` : " of 'host:port'";
+    throw new TypeError(`endpoints must be an array${example}`);
+  }
+  if (endpoints.length === 0) throw new TypeError('no endpoints');
+  const single = [...endpoints].flatMap(split);
+  for (const endpoint of single) addressOf(endpoint);
+  return single;
+}
+
+/** Commas in gRPC's own schemes, and those that are not between endpoints, stay. */
+function split(list: string): string[] {
+  if (typeof list !== 'string' || !list.includes(',') || RESOLVED_BY_GRPC.test(list.trim())) return [list];
+  const parts = list.split(',').flatMap((part) => part.trim() || []);
+  const isList = parts.every((part) => [HTTP, BARE_IPV6, RESOLVED_BY_GRPC].some((form) => form.test(part)));
+  return isList && parts.length > 0 ? parts : [list];
+}
+
+/** Throws a TypeError for what is no endpoint. */
+export function addressOf(endpoint: string): Address {
+  if (typeof endpoint !== 'string') throw new TypeError(`an endpoint must be text, not ${typeof endpoint}`);
+  const text = endpoint.trim();
+  if (RESOLVED_BY_GRPC.test(text)) return { target: text, scheme: undefined };
+  if (BARE_IPV6.test(text)) return { target: `[${text}]:${PORT_DEFAULT}`, scheme: undefined };
+  const { scheme, host, port = String(PORT_DEFAULT) } = HTTP.exec(text)?.groups ?? {};
+  if (host === undefined || Number(port) > 65_535) {
+    throw new TypeError(
+      `'${endpoint}' is no endpoint: 'host:port' is one, 'http://' or 'https://' may stand before it`,
+    );
+  }
+  const secure = scheme?.toLowerCase();
+  return { target: `${host}:${port}`, scheme: secure === 'http' || secure === 'https' ? secure : undefined };
+}
+
+/**
+ * The connection to an endpoint, which is made when it is first needed.
+ * @internal
+ */
+export function grpcClientOf(endpoint: string, tls: ClientTls | undefined): GrpcClient {
+  const { target, scheme } = addressOf(endpoint);
+  const isSecure = scheme === 'https' || (tls !== undefined && scheme !== 'http');
+  if (!isSecure) return new GrpcClient(target, credentials.createInsecure(), CHANNEL_OPTIONS);
+  const { ca, cert, key, serverName, verifies = true } = tls ?? {};
+  checkPem({ ...(verifies ? { ca } : {}), cert, key });
+  const secured = credentials.createSsl(bufferOf(ca), bufferOf(key), bufferOf(cert), { rejectUnauthorized: verifies });
+  const name = serverName === undefined ? {} : { 'grpc.ssl_target_name_override': serverName };
+  return new GrpcClient(target, secured, { ...CHANNEL_OPTIONS, ...name });
+}
+
+/** Throws a TypeError for a path, which OpenSSL would ignore, or call a lack of a start line. */
+function checkPem(files: Pick<ClientTls, 'ca' | 'cert' | 'key'>): void {
+  for (const [name, text] of Object.entries(files)) {
+    if (!text || textOf(text).includes('-----BEGIN ')) continue;
+    throw new TypeError(`tls.${name} must be PEM text: readFileSync(…) reads it from its file`);
+  }
+}
+
+const bufferOf = (text: string | undefined): Buffer | null => (text === undefined ? null : Buffer.from(text));

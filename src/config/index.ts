@@ -1,0 +1,25 @@
+/** Flags, environment variables and files as typed configuration. Start at flags/flag-table.ts, then parse.ts. */
+
+export { type JwtConfig } from './auth-config.ts';
+export { type ClusterDiscovery, type DiscoveryTls, type DnsDiscovery } from './discovery-config.ts';
+export { type Environment } from './flags/environment.ts';
+export { type Flag } from './flags/flag.ts';
+export { FLAGS } from './flags/flag-table.ts';
+export { parseValue } from './flags/flag-value.ts';
+export { ConfigError, type Note } from './flags/note.ts';
+export { Settings } from './flags/settings.ts';
+export { readText } from './flags/text-file.ts';
+export { isSecure, type MemberUrl, parseUrls } from './flags/url.ts';
+export { type Runtime } from './flags/usage.ts';
+export { clusterIdOf, memberIdOf } from './member-id.ts';
+export { configured, type Parsed, parse } from './parse.ts';
+export { type ReplicaConfig, replicaConfig } from './replica-config.ts';
+export { REPLICA_USAGE, sharedFlags } from './replica-flags.ts';
+export {
+  bootstrapProblem,
+  type InitialMember,
+  parseInitialCluster,
+  quotaBytesOf,
+  type ServerConfig,
+} from './server-config.ts';
+export { type PortTlsConfig } from './tls-config.ts';

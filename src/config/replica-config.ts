@@ -1,0 +1,44 @@
+/** Reads the configuration of a replica from its flags, its variables and a file. */
+
+import type { Introduction } from '../replica/index.ts';
+import type { Environment } from './flags/environment.ts';
+import { ConfigError, type Note } from './flags/note.ts';
+import type { Runtime } from './flags/usage.ts';
+import { parse } from './parse.ts';
+import { NOT_ADVERTISED, type ReplicaFlags, readReplicaFlags } from './replica-flags.ts';
+import type { ServerConfig } from './server-config.ts';
+
+export interface ReplicaConfig extends Omit<ReplicaFlags, 'rest'> {
+  readonly server: ServerConfig;
+  readonly introduction: Introduction;
+  readonly notes: readonly Note[];
+}
+
+export interface ReplicaSources {
+  readonly environment: Environment;
+  readonly readFile: (path: string) => string;
+}
+
+/** Throws ConfigError. */
+export function replicaConfig(
+  argv: readonly string[],
+  runtime: Runtime,
+  { environment, readFile }: ReplicaSources,
+): ReplicaConfig {
+  const { rest, ...own } = readReplicaFlags(argv, environment, readFile);
+  const parsed = parse(rest, environment, readFile, runtime);
+  if (parsed.kind === 'serve') {
+    const itself = parsed.config.listenClientUrls.find(({ text }) => own.endpoints.includes(text));
+    if (itself !== undefined) throw new ConfigError(`--upstream: ${itself.text} is where the replica itself listens`);
+    return { ...own, server: parsed.config, introduction: introductionIn(parsed.config), notes: parsed.notes };
+  }
+  const problem = parsed.stderr.split('\n')[0] || parsed.notes.map(({ fields }) => String(fields['error'])).join('; ');
+  throw new ConfigError(problem.replace(/\. See .*$/, ''));
+}
+
+function introductionIn({ name, advertiseClientUrls, listenClientUrls }: ServerConfig): Introduction {
+  const advertised = advertiseClientUrls.filter((url) => url !== NOT_ADVERTISED);
+  if (advertised.length > 0) return { name, clientUrls: advertised };
+  const reachable = listenClientUrls.filter(({ host }) => host !== '0.0.0.0' && host !== '::');
+  return { name, clientUrls: reachable.map(({ text }) => text) };
+}

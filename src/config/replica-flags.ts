@@ -1,0 +1,174 @@
+/**
+ * The flags of `watchraft replica`. A few are its own. All others mean the same as for a member, as far as they apply:
+ * its addresses, certificates and log.
+ */
+
+import { hostname } from 'node:os';
+import { keyOf, messageOf } from '../base/index.ts';
+import type { Credentials } from '../replica/index.ts';
+import type { CredentialFiles, FlagFile } from '../tls/index.ts';
+import type { Environment } from './flags/environment.ts';
+import { variableOf } from './flags/flag-table.ts';
+import { ConfigError } from './flags/note.ts';
+import { parseUrl, ValueError } from './flags/url.ts';
+
+export const REPLICA_USAGE = `Usage:
+
+  watchraft replica --upstream <urls> [flags]
+    A replica in front of a cluster, etcd's or watchraft's: it serves reads and
+    watches from its own copy and forwards everything else.
+
+Upstream:
+  --upstream ''
+    URLs of the cluster's members, with commas between them.
+  --prefix '' (may be given several times)
+    Copy only keys that begin so. Calls for others are forwarded.
+  --upstream-user ''
+    Whom the replica signs in as, 'name' or 'name:password'. Needed where auth
+    is on; the user must be allowed to read all keys, also with --prefix.
+  --upstream-password-file ''
+    A file with the password of that user.
+  --upstream-trusted-ca-file ''
+    Whose certificates to believe of the members.
+  --upstream-cert-file '', --upstream-key-file ''
+    What to show the members.
+
+Of the flags of a member these count as well (see watchraft --help):
+  --listen-client-urls, --listen-metrics-urls, --data-dir, --cert-file,
+  --key-file, --trusted-ca-file, --client-cert-auth, --log-level, --log-format,
+  --log-outputs, --max-request-bytes, --max-concurrent-streams, --console;
+  --name and --advertise-client-urls are shown in the consoles of the cluster
+
+Each flag can be given as a variable: WATCHRAFT_UPSTREAM_USER for
+--upstream-user, ETCD_DATA_DIR for --data-dir.
+`;
+
+export const NOT_ADVERTISED = 'http://localhost:2379';
+
+/** Defaults that differ from a member's. */
+const DEFAULTS = [
+  ['name', hostname()],
+  ['advertise-client-urls', NOT_ADVERTISED],
+  ['data-dir', 'replica'],
+] as const;
+
+const OWN_FLAGS = [
+  'upstream',
+  'prefix',
+  'upstream-user',
+  'upstream-password-file',
+  'upstream-trusted-ca-file',
+  'upstream-cert-file',
+  'upstream-key-file',
+] as const;
+type OwnFlag = (typeof OWN_FLAGS)[number];
+
+export interface ReplicaFlags {
+  readonly endpoints: readonly string[];
+  /** Prefixes of the keys to copy. Empty: all keys. */
+  readonly prefixes: readonly string[];
+  readonly credentials: Credentials | undefined;
+  readonly files: CredentialFiles;
+  /** The flags that it shares with members, with its own defaults. */
+  readonly rest: readonly string[];
+}
+
+/** `argv` begins after the word `replica`. Throws ConfigError. */
+export function readReplicaFlags(
+  argv: readonly string[],
+  environment: Environment,
+  readFile: (path: string) => string,
+): ReplicaFlags {
+  const { own } = separate(argv);
+  const text = (flag: OwnFlag): string =>
+    own.get(flag)?.at(-1) ?? environment[`WATCHRAFT_${flag.toUpperCase().replaceAll('-', '_')}`] ?? '';
+  const endpoints = endpointsOf(text('upstream'));
+  const hasTls = endpoints.some((url) => url.startsWith('https:'));
+  const file = (flag: OwnFlag): FlagFile | undefined => {
+    if (text(flag) === '') return undefined;
+    if (!hasTls) throw new ConfigError(`--${flag} is of no use: no URL in --upstream begins with https://`);
+    return { flag, path: text(flag) };
+  };
+  return {
+    endpoints,
+    // A key is bytes; the typed text is UTF-8.
+    prefixes: (own.get('prefix') ?? [text('prefix')])
+      .filter((prefix) => prefix !== '')
+      .map((prefix) => keyOf(Buffer.from(prefix))),
+    credentials: credentialsOf(text('upstream-user'), text('upstream-password-file'), environment, readFile),
+    files: {
+      cert: file('upstream-cert-file'),
+      key: file('upstream-key-file'),
+      authorities: file('upstream-trusted-ca-file'),
+    },
+    rest: sharedFlags(argv, environment),
+  };
+}
+
+/** The flags that a replica shares with members, with its own defaults. deploy/health.mjs uses it too. */
+export function sharedFlags(argv: readonly string[], environment: Environment): readonly string[] {
+  const defaults = DEFAULTS.filter(([flag]) => !environment[variableOf(flag)]);
+  return [...defaults.map(([flag, value]) => `--${flag}=${value}`), ...separate(argv).rest];
+}
+
+/** Separates the replica's own flags from the others. */
+function separate(argv: readonly string[]): { own: ReadonlyMap<string, readonly string[]>; rest: readonly string[] } {
+  const own = new Map<string, readonly string[]>();
+  const rest: string[] = [];
+  const words = argv.values();
+  for (const word of words) {
+    // Like etcd's flags, these may begin with one dash.
+    const [, name, inline] = /^--?([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
+    const flag = OWN_FLAGS.find((one) => one === name);
+    if (flag === undefined) {
+      rest.push(word);
+      continue;
+    }
+    const value = inline ?? words.next().value;
+    if (value === undefined) throw new ConfigError(`flag needs an argument: --${flag}`);
+    own.set(flag, [...(own.get(flag) ?? []), value]);
+  }
+  return { own, rest };
+}
+
+function endpointsOf(text: string): readonly string[] {
+  const given = text.split(',').map((one) => one.trim());
+  const urls = given.filter((one) => one !== '');
+  if (urls.length === 0) throw new ConfigError('--upstream is wanted: the URLs of the cluster to be in front of');
+  return urls.map((url) => {
+    try {
+      // etcdctl accepts an endpoint without a scheme as well.
+      const { scheme, host, port } = parseUrl(url.includes('://') ? url : `http://${url}`);
+      if (scheme !== 'http' && scheme !== 'https') throw new ValueError(`${url} is neither http:// nor https://`);
+      return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+    } catch (error) {
+      if (error instanceof ValueError) throw new ConfigError(`--upstream: ${error.message}`, { cause: error });
+      throw error;
+    }
+  });
+}
+
+function credentialsOf(
+  user: string,
+  passwordFile: string,
+  environment: Environment,
+  readFile: (path: string) => string,
+): Credentials | undefined {
+  if (user === '') return undefined;
+  const colon = user.indexOf(':');
+  if (colon >= 0) return { name: user.slice(0, colon), password: user.slice(colon + 1) };
+  const password = environment['WATCHRAFT_UPSTREAM_PASSWORD'];
+  if (passwordFile === '') {
+    if (password === undefined) {
+      throw new ConfigError('--upstream-user: a password is wanted, behind a colon or in --upstream-password-file');
+    }
+    return { name: user, password };
+  }
+  try {
+    // The line end that editors add is not part of the password.
+    return { name: user, password: readFile(passwordFile).replace(/\r?\n$/, '') };
+  } catch (error) {
+    const reason = messageOf(error);
+    throw new ConfigError(`--upstream-password-file: ${reason}`, { cause: error });
+  }
+}

@@ -1,0 +1,322 @@
+/**
+ * Applies committed entries: in order, each one once, synchronously, in slices.
+ *
+ *     committed entries -> [ machine.apply -> watchable.collect ] for a slice of them
+ *                       -> watchable.tellCollected
+ *                       -> backend.commit: their writes and the applied index, in one batch
+ *                       -> the proposals that waited for them, the reads that waited for the index
+ *
+ * A revision may have more watchers than can be told in one turn. Then the slice ends, and the next one waits until
+ * all watchers are told. It also waits while too many events are still to be sent (watch/pace.ts).
+ *
+ * An entry that takes longer than a turn (deleting a hundred thousand keys) is applied alone, in steps. Others read the
+ * store as it was before the entry, and nothing is written to the disk until the entry is complete.
+ *
+ * Outcomes are reported only after the slice's batch is closed, so a client that hears of a write also finds it.
+ */
+
+import { type Clock, type Failpoints, InvariantError } from '../../base/index.ts';
+import { decodeInternalRequest, encodeConfiguration, ProtocolError } from '../../codec/index.ts';
+import { type Applied, decodeMembershipChange, type MachineRequest } from '../../machine/index.ts';
+import type { CompactionJob } from '../../mvcc/index.ts';
+import type { Entry, Position } from '../../raft/index.ts';
+import type { Pace, WatchableStore } from '../../watch/index.ts';
+import type { CompactionResult, Outcome } from '../member.ts';
+import type { Asked, Proposer } from '../propose/proposer.ts';
+import { IndexWaiters } from '../read/index-waiters.ts';
+import { nextTurn, SLICE_MS } from '../turn.ts';
+import type { AppliedState } from './applied-state.ts';
+import { machineRequest } from './machine-request.ts';
+
+/** Answering comes after a slice and is not timed. This limit bounds it. */
+const SLICE_ENTRIES_MAX = 256;
+
+export interface ApplierOptions {
+  readonly clock: Clock;
+  readonly state: AppliedState;
+  readonly watchers: Pick<WatchableStore, 'collect' | 'tellCollected' | 'onceTold'>;
+  readonly pace: Pick<Pace, 'shouldWait' | 'onceSent'>;
+  /** May have decoded an entry's request already, and receives its outcome. */
+  readonly proposals: Pick<Proposer, 'own' | 'settle'>;
+  /** Starts the removal that a compaction asks for; resolves when it is done. */
+  readonly compact: (job: CompactionJob) => Promise<void>;
+  /** One entry was applied. */
+  readonly observe: (request: MachineRequest, seconds: number, ok: boolean) => void;
+  /** Everything up to `index` has been applied. */
+  readonly advanced: (index: number) => void;
+  /** How long a read may wait for its index. */
+  readonly readLimitMs: () => number;
+  /** A broken invariant: the member must stop. */
+  readonly failed: (error: Error) => void;
+  readonly failpoints?: Failpoints | undefined;
+}
+
+/** The outcome for the proposal with this id. */
+interface Told {
+  readonly id: number;
+  readonly outcome: Outcome;
+}
+
+/** An entry that is applied in steps. */
+interface LongEntry {
+  readonly entry: Entry;
+  readonly request: Asked;
+}
+
+export class Applier {
+  readonly #options: ApplierOptions;
+  readonly #sliceEntriesMax: number;
+  #index: number;
+  #term: number;
+  /** Committed, but not applied. Bounded by the number of pending proposals (proposer.ts). */
+  #queue: Entry[] = [];
+  #running = false;
+  /** The applier has failed or was stopped. */
+  #isOver = false;
+  /** The entry that is applied in steps: under way, or the next one. */
+  #long: LongEntry | undefined;
+  /** The long entry has begun: the backend's open batch holds a part of it. */
+  #isMidEntry = false;
+  /** Whether all watchers have been told of the last entry. */
+  #allTold = true;
+  /** When the slice's latest entry was applied. The clock is read once for each entry. */
+  #now = 0;
+  /** Called when the state is replaced. */
+  #onReplaced: () => void = () => undefined;
+  readonly #waiters: IndexWaiters;
+
+  constructor(options: ApplierOptions) {
+    this.#options = options;
+    // A failpoint may wait before any entry, so each entry gets a slice of its own.
+    this.#sliceEntriesMax = options.failpoints === undefined ? SLICE_ENTRIES_MAX : 1;
+    this.#index = options.state.backend.applied.index;
+    this.#term = options.state.backend.applied.term;
+    this.#waiters = new IndexWaiters(options.clock, options.readLimitMs);
+  }
+
+  get index(): number {
+    return this.#index;
+  }
+
+  get term(): number {
+    return this.#term;
+  }
+
+  /** Stops applying. The backend may be closed after that. */
+  stop(): void {
+    this.#isOver = true;
+  }
+
+  /** Takes the next committed entries. */
+  committed(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#queue.push(entry);
+    if (!this.#running) void this.#run();
+  }
+
+  /** A snapshot has replaced the state by that after this entry. Entries up to it need not be applied. */
+  replaced({ index, term }: Position): void {
+    this.#index = index;
+    this.#term = term;
+    this.#queue = this.#queue.filter((entry) => entry.index > index);
+    // The snapshot contains the long entry. Its half-done part went with the old state.
+    this.#long = undefined;
+    this.#isMidEntry = false;
+    this.#onReplaced();
+    this.#waiters.reached(this.#index);
+  }
+
+  /** Resolves once everything up to `index` is applied. Rejects with RequestError timeout. */
+  reached(index: number): Promise<void> {
+    return index <= this.#index ? Promise.resolve() : this.#waiters.until(index);
+  }
+
+  /**
+   * Closes the batch of writes made outside of an entry (a slice of a compaction), at the current applied index. While
+   * a long entry is under way, this happens at its end.
+   */
+  commit(): void {
+    if (this.#isMidEntry) return;
+    this.#options.state.backend.commit({ index: this.#index, term: this.#term });
+  }
+
+  /** Never rejects. */
+  async #run(): Promise<void> {
+    this.#running = true;
+    try {
+      while (this.#queue.length > 0 && !this.#isOver) {
+        if (this.#options.failpoints !== undefined) await this.#passMoment(this.#options.failpoints);
+        this.#applySlice();
+        if (!this.#allTold) await this.#untilAllTold();
+        if (this.#long !== undefined && !this.#isOver) await this.#applyLong(this.#long);
+        if (!this.#allTold) await this.#untilAllTold();
+        if (this.#isOver) break;
+        const pause = this.#pause();
+        if (pause !== undefined) await pause;
+      }
+    } catch (error) {
+      this.#isOver = true;
+      this.#options.failed(error as Error);
+    } finally {
+      this.#running = false;
+    }
+  }
+
+  /** What the next slice waits for: room in the store, events that are still to be sent, or the next turn. */
+  #pause(): Promise<void> | undefined {
+    const { clock, state, pace } = this.#options;
+    const pressure = state.backend.pressure();
+    if (pressure !== undefined) return this.#unlessReplaced(pressure);
+    const committed = this.#index + this.#queue.length;
+    if (pace.shouldWait(this.#index, committed)) return new Promise((sent) => pace.onceSent(sent));
+    return this.#queue.length > 0 ? nextTurn(clock) : undefined;
+  }
+
+  /**
+   * Waits for the store, but stops waiting when a snapshot replaces it: a store whose disk is full may never have room
+   * again.
+   */
+  async #unlessReplaced(waiting: Promise<void>): Promise<void> {
+    const replaced = new Promise<void>((resolve) => {
+      this.#onReplaced = resolve;
+    });
+    await Promise.race([waiting, replaced]);
+  }
+
+  async #passMoment(failpoints: Failpoints): Promise<void> {
+    const isChange = this.#queue[0]?.kind === 'configuration';
+    await failpoints.reach(isChange ? 'beforeApplyOneConfChange' : 'beforeApplyOneEntryNormal');
+  }
+
+  async #untilAllTold(): Promise<void> {
+    await new Promise<void>((told) => this.#options.watchers.onceTold(told));
+    this.#allTold = true;
+  }
+
+  /** Applies entries until the slice's time is up, or until one must be applied in steps. */
+  #applySlice(): void {
+    const { clock, state } = this.#options;
+    this.#now = clock.now();
+    const until = this.#now + SLICE_MS;
+    const outcomes: Told[] = [];
+    let count = 0;
+    for (const entry of this.#queue) {
+      if (!this.#allTold) break;
+      if (count > 0 && (count === this.#sliceEntriesMax || this.#now >= until)) break;
+      const request = this.#requestOf(entry);
+      // A compaction takes previous pairs away, so watchers are told of the entries before it first.
+      if (count > 0 && request?.asked.kind === 'compaction') break;
+      if (request !== undefined && state.machine.isLong(request.asked)) {
+        this.#long = { entry, request };
+        break;
+      }
+      count++;
+      const told = this.#applyEntry(entry, request);
+      if (told !== undefined) outcomes.push(told);
+    }
+    if (count > 0) this.#end(count, outcomes);
+  }
+
+  /** Ends early if the state is replaced or the applier is stopped: the entry is still in the log. */
+  async #applyLong(long: LongEntry): Promise<void> {
+    const { clock, state } = this.#options;
+    const { entry, request } = long;
+    this.#checkFollows(entry);
+    state.backend.apart();
+    this.#now = clock.now();
+    this.#isMidEntry = true;
+    const steps = state.machine.applySteps(request.asked, request.by, entry.index);
+    let step = steps.next();
+    while (step.done !== true) {
+      await nextTurn(clock);
+      if (this.#long !== long || this.#isOver) return;
+      step = steps.next();
+    }
+    this.#long = undefined;
+    this.#isMidEntry = false;
+    this.#end(1, [this.#applied(entry, request, step.value)]);
+  }
+
+  /** Removes `count` entries from the queue and reports their outcomes. */
+  #end(count: number, outcomes: readonly Told[]): void {
+    this.#allTold &&= this.#options.watchers.tellCollected();
+    this.#queue = count === this.#queue.length ? [] : this.#queue.slice(count);
+    this.commit();
+    for (const { id, outcome } of outcomes) this.#options.proposals.settle(id, outcome);
+    this.#waiters.reached(this.#index);
+    this.#options.advanced(this.#index);
+  }
+
+  /** Undefined for an entry without a request, such as the one that begins a leader's term. */
+  #requestOf(entry: Entry): Asked | undefined {
+    if (entry.data.length === 0 && entry.kind === 'normal') return undefined;
+    return this.#options.proposals.own(entry.data) ?? requestOf(entry);
+  }
+
+  #applyEntry(entry: Entry, request: Asked | undefined): Told | undefined {
+    this.#checkFollows(entry);
+    if (request !== undefined) {
+      const applied = this.#options.state.machine.apply(request.asked, request.by, entry.index);
+      return this.#applied(entry, request, applied);
+    }
+    this.#index = entry.index;
+    this.#term = entry.term;
+    return undefined;
+  }
+
+  #checkFollows({ index }: Entry): void {
+    if (index !== this.#index + 1) {
+      throw new InvariantError(`entry ${index} cannot follow applied index ${this.#index}`);
+    }
+  }
+
+  /** The state includes this entry. Passes its events on, and returns the outcome for the proposal. */
+  #applied(entry: Entry, { id, asked }: Asked, applied: Applied): Told {
+    this.#index = entry.index;
+    this.#term = entry.term;
+    if (applied.ok && applied.events.length > 0) {
+      this.#allTold = this.#options.watchers.collect(this.#options.state.store.currentRevision, applied.events);
+    }
+    const begun = this.#now;
+    this.#now = this.#options.clock.now();
+    this.#options.observe(asked, (this.#now - begun) / 1000, applied.ok);
+    return { id, outcome: this.#outcome(applied) };
+  }
+
+  #outcome(applied: Applied): Outcome {
+    if (!applied.ok) return applied;
+    const { result } = applied;
+    if (result.kind === 'auth') return { ok: true, result: { ...result, index: this.#index } };
+    if (result.kind !== 'compaction') return { ok: true, result };
+    this.#commitScheduled();
+    const removed = this.#options.compact(result.job);
+    const compaction: CompactionResult = { kind: 'compaction', revision: result.revision, removed };
+    return { ok: true, result: compaction };
+  }
+
+  /** The mark that a compaction is scheduled must reach the disk before anything is removed. */
+  #commitScheduled(): void {
+    const { failpoints } = this.#options;
+    failpoints?.hit('compactBeforeCommitScheduledCompact');
+    this.commit();
+    failpoints?.hit('compactAfterCommitScheduledCompact');
+  }
+}
+
+/**
+ * The entry's request, and the id of its proposal. An entry that cannot be decoded asks for nothing, on every member
+ * alike: proposer.ts keeps such requests out of the log, but one that got in must not end all members.
+ */
+function requestOf(entry: Entry): Asked | undefined {
+  if (entry.kind === 'configuration') {
+    const change = decodeMembershipChange(entry.data);
+    const configuration = encodeConfiguration(entry.configuration);
+    return { id: change.proposal, by: 'member', asked: { kind: 'configuration', change, configuration } };
+  }
+  const { id, by, kind, request } = decodeInternalRequest(entry.data);
+  try {
+    return { id, by, asked: machineRequest(kind, request) };
+  } catch (error) {
+    if (error instanceof ProtocolError) return undefined;
+    throw error;
+  }
+}

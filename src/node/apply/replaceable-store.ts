@@ -1,0 +1,70 @@
+/**
+ * A store and its records, which can be replaced as a whole: by a snapshot from the leader, or by a new copy of a
+ * replica's upstream. This object stays, so the watchers that hold it see the new state from then on.
+ */
+
+import type { Bytes, Clock } from '../../base/index.ts';
+import type { Event, History, Store } from '../../mvcc/index.ts';
+import type { DurableBackend, TakeRecord } from '../../storage/index.ts';
+import { Slices } from '../turn.ts';
+
+export interface StoreParts {
+  readonly backend: DurableBackend;
+  readonly store: Store;
+}
+
+export class ReplaceableStore<P extends StoreParts = StoreParts> implements History {
+  #parts: P;
+
+  protected constructor(parts: P) {
+    this.#parts = parts;
+  }
+
+  protected get parts(): P {
+    return this.#parts;
+  }
+
+  get backend(): DurableBackend {
+    return this.#parts.backend;
+  }
+
+  get store(): Store {
+    return this.#parts.store;
+  }
+
+  /** Takes over the state of `other`. Returns the old backend, which the caller closes. */
+  replace(other: ReplaceableStore<P>): DurableBackend {
+    const { backend } = this.#parts;
+    this.#parts = other.#parts;
+    return backend;
+  }
+
+  get currentRevision(): number {
+    return this.#parts.store.currentRevision;
+  }
+
+  get compactRevision(): number {
+    return this.#parts.store.compactRevision;
+  }
+
+  eventsOf(main: number, from?: number, to?: number): readonly Event[] {
+    return this.#parts.store.eventsOf(main, from, to);
+  }
+
+  operationsOf(main: number): number {
+    return this.#parts.store.operationsOf(main);
+  }
+
+  previousOf(event: Event): Bytes | undefined {
+    return this.#parts.store.previousOf(event);
+  }
+}
+
+/** Builds the index of an empty store from all records. Rejects with StoreDamagedError or BackendDamagedError. */
+export async function restoreAll({ store, backend }: StoreParts, clock: Clock): Promise<void> {
+  const slices = new Slices(clock);
+  const take: TakeRecord = (main, sub, tombstone, bytes, from, to) =>
+    store.restore(main, sub, tombstone, bytes, from, to);
+  for await (const _ of backend.eachRecord(take)) await slices.next();
+  store.restoreDone(backend.mark);
+}

@@ -1,0 +1,168 @@
+/**
+ * The leases, as the services use them on any member. Grants and revocations go through the log. Only the leader keeps
+ * the time of leases (lease-keeper.ts), so it is asked for renewals and for the time that is left, until it answers or
+ * the request times out. The leader may change meanwhile.
+ */
+
+import type { Author } from '../../auth/index.ts';
+import { type Clock, type KeysInOrder, type Logger, type Prng, RequestError } from '../../base/index.ts';
+import {
+  decodePeerAnswer,
+  encodeLeaseGrant,
+  encodeLeaseRevoke,
+  encodePeerQuestion,
+  type LeaseQuestion,
+  type LeaseTime,
+  type PeerAnswer,
+  raftId,
+} from '../../codec/index.ts';
+import { LEASE_TTL_SECONDS_MAX, type Leases, NO_LEASE } from '../../lease/index.ts';
+import type { LeaseGrantResult } from '../../machine/index.ts';
+import type { PeerTransport } from '../../peer/index.ts';
+import type { ReplicatedLog } from '../log/log.ts';
+import type { LeaseAccess, Outcome, Proposal } from '../member.ts';
+import type { Reader } from '../read/reader.ts';
+import { pause, Slices } from '../turn.ts';
+import type { LeaseKeeper } from './lease-keeper.ts';
+
+/** Leases that are listed between two looks at the clock. */
+const LISTED_PER_LOOK = 1024;
+/** Pause before the leader is asked again, if there was none or it did not answer. */
+const RETRY_MS = 50;
+
+export interface LeaseCallsOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly log: ReplicatedLog;
+  readonly reader: Reader;
+  readonly transport: PeerTransport;
+  /** Answers while this member leads. */
+  readonly keeper: Pick<LeaseKeeper, 'answerHere'>;
+  /** Proposes a request. */
+  readonly propose: (proposal: Proposal) => Promise<Outcome>;
+  /** For lease ids. Members must not have the same seed. */
+  readonly prng: Prng;
+  /** The leases as this member has applied them. */
+  readonly leases: () => Leases;
+  /** The shortest TTL. It is longer than finding a new leader may take. */
+  readonly ttlSecondsMin: number;
+  /** How long a request may take. */
+  readonly timeoutMs: number;
+}
+
+export class LeaseCalls implements LeaseAccess {
+  readonly #options: LeaseCallsOptions;
+  #stopped = false;
+
+  constructor(options: LeaseCallsOptions) {
+    this.#options = options;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Chooses an id if it is 0n. Rejects with RequestError leaseExists, leaseTtlTooLarge, or as proposing does. */
+  async grant(id: bigint, ttl: number, by: Author, caller?: Proposal['caller']): Promise<LeaseGrantResult> {
+    const { propose, ttlSecondsMin } = this.#options;
+    if (ttl > LEASE_TTL_SECONDS_MAX) throw new RequestError('leaseTtlTooLarge');
+    const granted = { id: id === NO_LEASE ? this.#newId() : id, ttl: Math.max(ttl, ttlSecondsMin) };
+    const request = encodeLeaseGrant({ kind: 'leaseGrant', ...granted });
+    const outcome = await propose({ kind: 'leaseGrant', request, by, caller });
+    if (!outcome.ok) throw new RequestError(outcome.error);
+    if (outcome.result.kind !== 'leaseGrant') throw new Error(`a grant came to ${outcome.result.kind}`);
+    return outcome.result;
+  }
+
+  /**
+   * Resolves to the store's revision after the revocation. Rejects with RequestError leaseNotFound, or as proposing
+   * does.
+   */
+  async revoke(id: bigint, by: Author, caller?: Proposal['caller']): Promise<number> {
+    const request = encodeLeaseRevoke({ kind: 'leaseRevoke', id });
+    const outcome = await this.#options.propose({ kind: 'leaseRevoke', request, by, caller });
+    if (!outcome.ok) throw new RequestError(outcome.error);
+    return outcome.result.revision;
+  }
+
+  /**
+   * The ids of all leases. While there is no leader, they are those that this member knows of, as in etcd: `etcdctl
+   * lease list` would ask for ever. Rejects as reading does.
+   */
+  async list(): Promise<readonly bigint[]> {
+    const { clock, leases, reader } = this.#options;
+    if (await this.#hasLeader()) await reader.readIndex();
+    const slices = new Slices(clock);
+    const ids: bigint[] = [];
+    for (const { id } of leases().all()) {
+      ids.push(id);
+      if (ids.length % LISTED_PER_LOOK === 0 && slices.isOver) await slices.next();
+    }
+    return ids;
+  }
+
+  /**
+   * Renews the leases. Resolves to their TTLs in seconds, 0 for a lease that does not exist. Rejects with RequestError
+   * noLeader, timeout, stopped.
+   */
+  async renew(ids: readonly bigint[]): Promise<readonly number[]> {
+    const answer = await this.#answered({ kind: 'renewLeases', ids });
+    if (answer.kind === 'renewedLeases' && answer.ttls.length === ids.length) return answer.ttls;
+    throw new Error(`a renewal was answered with ${answer.kind}`);
+  }
+
+  /** Rejects like renew. */
+  async timeOf(id: bigint): Promise<LeaseTime> {
+    const answer = await this.#answered({ kind: 'leaseTime', id, withKeys: false });
+    if (answer.kind === 'leaseTime') return answer.time;
+    throw new Error(`a question for a lease's time was answered with ${answer.kind}`);
+  }
+
+  get here(): Leases {
+    return this.#options.leases();
+  }
+
+  keysOf(id: bigint): KeysInOrder {
+    return this.#options.leases().keysOf(id);
+  }
+
+  /** 63 random bits, never 0. */
+  #newId(): bigint {
+    const { prng } = this.#options;
+    const id = BigInt.asUintN(63, (BigInt(prng.next()) << 32n) | BigInt(prng.next()));
+    return id === NO_LEASE || this.#options.leases().exists(id) ? this.#newId() : id;
+  }
+
+  /** False if none is found for as long as an election may take. */
+  async #hasLeader(): Promise<boolean> {
+    const { clock, log, ttlSecondsMin } = this.#options;
+    const deadline = clock.now() + ttlSecondsMin * 1000;
+    while (log.leader === 0n && clock.now() < deadline && !this.#stopped) await pause(clock, RETRY_MS);
+    return log.leader !== 0n || this.#stopped;
+  }
+
+  /** Asks the current leader until one answers. */
+  async #answered(question: LeaseQuestion): Promise<PeerAnswer> {
+    const { clock, keeper, log, timeoutMs } = this.#options;
+    const deadline = clock.now() + timeoutMs;
+    for (;;) {
+      if (this.#stopped) throw new RequestError('stopped');
+      const answer = log.isLeader ? await keeper.answerHere(question) : await this.#askLeader(question);
+      if (answer !== undefined && answer.kind !== 'refused') return answer;
+      if (clock.now() >= deadline) throw new RequestError(log.leader === 0n ? 'noLeader' : 'timeout');
+      await pause(clock, RETRY_MS);
+    }
+  }
+
+  /** Undefined if there is no leader, or if it has not answered. */
+  async #askLeader(question: LeaseQuestion): Promise<PeerAnswer | undefined> {
+    const { log, logger, transport } = this.#options;
+    if (log.leader === 0n) return undefined;
+    try {
+      return decodePeerAnswer(await transport.ask(raftId(log.leader), encodePeerQuestion(question)));
+    } catch (error) {
+      logger.debug('the leader has not answered a question for a lease', { error });
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * How every member of the cluster is doing, as seen from one of them (for the console).
+ *
+ *     collect --> this member's own numbers
+ *             --> 'report' to each other member, at the same time  --> its numbers, or no answer in time: unreachable
+ *
+ * Members are asked only while somebody looks. Callers at the same time share the answers.
+ */
+
+import { type Clock, SERVER_VERSION } from '../../base/index.ts';
+import { decodePeerAnswer, encodePeerQuestion, type MemberReport, raftId } from '../../codec/index.ts';
+import type { PeerTransport } from '../../peer/index.ts';
+import type { Node } from '../node.ts';
+
+/** How long a member may take to answer. */
+const REPORT_MS_MAX = 600;
+
+/** Replicas that a member tells of. */
+const REPLICAS_MAX = 50;
+
+/** A collection younger than this is reused. */
+const FRESH_MS = 400;
+
+/** 'older': the member runs a version that does not report. 'silent': it has not answered. */
+export type Reported = MemberReport | 'older' | 'silent';
+
+export interface MemberReportsOptions {
+  readonly clock: Clock;
+  readonly transport: PeerTransport;
+  readonly node: Node;
+}
+
+export class MemberReports {
+  readonly #options: MemberReportsOptions;
+  /** The question that is under way to each member. There is one at most, so a member that hangs is not flooded. */
+  readonly #asked = new Map<bigint, Promise<Reported>>();
+  #last: { readonly at: number; readonly reports: Promise<ReadonlyMap<bigint, Reported>> } | undefined;
+
+  constructor(options: MemberReportsOptions) {
+    this.#options = options;
+  }
+
+  /** By member id. Resolves within REPORT_MS_MAX. */
+  collect(): Promise<ReadonlyMap<bigint, Reported>> {
+    const now = this.#options.clock.now();
+    if (this.#last === undefined || now - this.#last.at > FRESH_MS) this.#last = { at: now, reports: this.#collect() };
+    return this.#last.reports;
+  }
+
+  async #collect(): Promise<ReadonlyMap<bigint, Reported>> {
+    const { clock, node } = this.#options;
+    const reports = node
+      .members()
+      .map(async ({ id }) => [id, id === node.memberId ? reportOf(node, clock) : await this.#inTime(id)] as const);
+    return new Map(await Promise.all(reports));
+  }
+
+  async #inTime(id: bigint): Promise<Reported> {
+    const { clock } = this.#options;
+    const asked = this.#asked.get(id) ?? this.#ask(id);
+    return await new Promise<Reported>((resolve) => {
+      const timer = clock.after(REPORT_MS_MAX, () => resolve('silent'));
+      void asked.then((reported) => {
+        timer.cancel();
+        resolve(reported);
+      });
+    });
+  }
+
+  /** Never rejects. */
+  #ask(id: bigint): Promise<Reported> {
+    const answer = this.#options.transport
+      .ask(raftId(id), encodePeerQuestion({ kind: 'report' }))
+      .then(decodePeerAnswer)
+      .then((told): Reported => (told.kind === 'report' ? told.report : 'older'))
+      .catch((): Reported => 'silent')
+      .finally(() => this.#asked.delete(id));
+    this.#asked.set(id, answer);
+    return answer;
+  }
+}
+
+/** A member or a replica that reports about itself. */
+export interface Reporting extends Pick<Node, 'revision' | 'status' | 'watchable'> {
+  readonly store: Pick<Node['store'], 'keys' | 'counters'>;
+}
+
+export function reportOf(node: Reporting, clock: Clock): MemberReport {
+  const { store, watchable } = node;
+  const { gauges } = watchable;
+  const { appliedIndex, quotaBytes, sizeBytes, sizeInUseBytes } = node.status();
+  return {
+    version: SERVER_VERSION,
+    atMs: Math.round(clock.now()),
+    revision: node.revision,
+    appliedIndex,
+    sizeBytes,
+    sizeInUseBytes,
+    quotaBytes,
+    keys: store.keys,
+    puts: store.counters.puts,
+    deletes: store.counters.deletes,
+    ranges: store.counters.ranges,
+    events: gauges.eventsTotal,
+    watchers: gauges.watchers,
+    slowWatchers: gauges.slowWatchers,
+    delays: watchable.delays.counts,
+    replicas: watchable.replicas(REPLICAS_MAX),
+  };
+}

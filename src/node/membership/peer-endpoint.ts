@@ -1,0 +1,77 @@
+/** What a member offers to the others (PeerReceiver), from before it is complete until its end. */
+
+import { type Bytes, RequestError } from '../../base/index.ts';
+import { memberIdOf, type WalMetadata } from '../../codec/index.ts';
+import type { ClusterMember } from '../../machine/index.ts';
+import type { OutgoingSnapshot, PeerReceiver, PeerTransport } from '../../peer/index.ts';
+import type { Wal } from '../../storage/index.ts';
+import type { AppliedState } from '../apply/applied-state.ts';
+import type { Node } from '../node.ts';
+import type { NodeIdentity } from '../node-parts.ts';
+import { DataLostError, EMPTY_LOG_INDEX_MAX, type Exclusions, MemberRemovedError } from './exclusion.ts';
+
+/** What the network needs of the member. */
+export interface PeerEnd extends PeerReceiver {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  members(): readonly ClusterMember[];
+  /** The whole state, for a member that has lost its own. */
+  state(): Promise<OutgoingSnapshot>;
+}
+
+/** Answers a question of another member. */
+export type Answers = (question: Bytes) => Promise<Bytes>;
+
+export interface PeerEndParts {
+  readonly identity: NodeIdentity;
+  readonly fatal: (error: Error) => void;
+  readonly metadata: WalMetadata;
+  readonly wal: Wal;
+  readonly state: AppliedState;
+  readonly exclusions: Exclusions;
+  /** Undefined while the member is being created. */
+  readonly node: () => Node | undefined;
+  readonly answers: () => Answers | undefined;
+  readonly transport: () => PeerTransport | undefined;
+}
+
+export function peerEnd(parts: PeerEndParts): PeerEnd {
+  const { identity, fatal, metadata, wal, state, exclusions, node, answers, transport } = parts;
+  // A snapshot is in the store first, and then in the log: the next start would take it from there (installedAhead).
+  const hasEmptyLog = (): boolean => Math.max(wal.lastIndex, state.backend.applied.index) <= EMPTY_LOG_INDEX_MAX;
+  // A member with an empty log ignores peers that ignore it: they know that it once had a log.
+  const listensTo = (peer: string): boolean => !hasEmptyLog() || transport()?.isConnected(peer) === true;
+  const starting = (): Error => new Error('the member is starting');
+  return {
+    clusterId: metadata.clusterId,
+    memberId: metadata.nodeId,
+    members: () => exclusions.named(node()?.peers.members() ?? state.machine.membership.list()),
+    state: () => state.backend.snapshot(),
+    receive: (message) => {
+      if (listensTo(message.from)) node()?.receive(message);
+    },
+    met: (peer) => {
+      node()?.peers.met(peer);
+      node()?.log.met(peer.id);
+    },
+    reportDown: (peer, isDown) => node()?.log.reportDown(peer, isDown),
+    hasEmptyLog,
+    excludes: (peer, emptyLog) => exclusions.why(memberIdOf(peer), emptyLog),
+    excluded: (why) => {
+      if (why === 'dataLost') {
+        // Ignored if there is a log: the peer has heard late what this member said before.
+        if (hasEmptyLog()) fatal(new DataLostError({ ...identity, memberId: metadata.nodeId }));
+      } else if (node()?.leader === 0n) {
+        // Ignored if there is a leader: the peer may have been made to go on alone (--force-new-cluster).
+        fatal(new MemberRemovedError(metadata.nodeId));
+      }
+    },
+    receiveSnapshot: (message, chunks) =>
+      (listensTo(message.from) ? node()?.receiveSnapshot(message, chunks) : undefined) ?? Promise.reject(starting()),
+    answer: async (question) => {
+      const answer = answers();
+      if (answer === undefined) throw new RequestError('noLeader');
+      return await answer(question);
+    },
+  };
+}

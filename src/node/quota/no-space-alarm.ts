@@ -1,0 +1,53 @@
+/**
+ * The NOSPACE alarm, as a member raises it for itself. It goes through the log, so every member refuses the same
+ * entries from then on. It stays until an operator disarms it.
+ */
+
+import type { Bytes, Logger } from '../../base/index.ts';
+import { encodeAlarm } from '../../codec/index.ts';
+import type { Machine } from '../../machine/index.ts';
+import type { Proposer } from '../propose/proposer.ts';
+
+const ALARM = 'nospace';
+const REMEDY = 'delete keys that are not needed, then: etcdctl compact, etcdctl defrag, etcdctl alarm disarm';
+
+export interface NoSpaceAlarmOptions {
+  readonly memberId: bigint;
+  readonly logger: Logger;
+  readonly state: { readonly machine: Pick<Machine, 'alarms'> };
+  readonly proposer: Pick<Proposer, 'propose'>;
+}
+
+export class NoSpaceAlarm {
+  readonly #options: NoSpaceAlarmOptions;
+  #isAsked = false;
+
+  constructor(options: NoSpaceAlarmOptions) {
+    this.#options = options;
+  }
+
+  /** Whether any member has raised it. */
+  get isOn(): boolean {
+    return this.#options.state.machine.alarms().some((alarm) => alarm.type === ALARM);
+  }
+
+  /** Asks for it, unless that is under way. The log is told why. */
+  raise(reason: string, fields: Readonly<Record<string, unknown>>): void {
+    if (this.#isAsked) return;
+    this.#isAsked = true;
+    this.#options.logger.warn(`${reason}: raising the NOSPACE alarm`, { ...fields, remedy: REMEDY });
+    const { memberId } = this.#options;
+    void this.#propose(encodeAlarm({ kind: 'alarm', action: 'activate', memberId, alarm: ALARM }));
+  }
+
+  /** Never rejects: the next write that does not fit asks again. */
+  async #propose(request: Bytes): Promise<void> {
+    try {
+      await this.#options.proposer.propose({ kind: 'alarm', request, by: 'member' });
+    } catch (error) {
+      this.#options.logger.warn('could not raise the NOSPACE alarm', { error });
+    } finally {
+      this.#isAsked = false;
+    }
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * The console's own calls on a replica. It answers for itself: its figures, its watchers, the keys that it holds. For
+ * the rest it asks the upstream with the visitor's token. etcd does not know these calls, so in front of etcd the
+ * answers are put together from etcd's API.
+ */
+
+import { type Clock, EMPTY_BYTES, type KeyRange, RequestError, Status } from '../base/index.ts';
+import { etcdserverpb as pb } from '../gen/etcd.js';
+import { reportOf } from '../node/index.ts';
+import {
+  childrenAsked,
+  distinct,
+  type FoundKey,
+  firstKeysIn,
+  followersOf,
+  type JsonAnswer,
+  leasesAsked,
+  methodFor,
+  prefixOf,
+  rangeOfPrefix,
+  uint64Of,
+  watchersOf,
+} from '../rpc/index.ts';
+import { WATCH_DELAY_BOUNDS_MS } from '../watch/index.ts';
+import { type CallContext, CallError } from '../wire/index.ts';
+import { Permits } from './auth/authorizer.ts';
+import type { Replica } from './replica.ts';
+import { leasesOfEtcd } from './upstream/etcd-leases.ts';
+import { decodeRangeAnswer, encodeRangeRequest } from './upstream/messages.ts';
+import { RANGE_METHOD, type Upstream } from './upstream/upstream.ts';
+
+export interface ReplicaAnswersOptions {
+  readonly replica: Replica;
+  readonly upstream: Upstream;
+  readonly clock: Clock;
+  /** --console=read-only */
+  readonly isReadOnly: boolean;
+}
+
+const MEMBER_LIST = '/etcdserverpb.Cluster/MemberList';
+const STATUS = '/etcdserverpb.Maintenance/Status';
+
+/** How etcd's Status names an alarm. The list of alarms is no way to ask: etcd writes to its log for each request. */
+const ALARM = /memberID:(\d+) alarm:(NOSPACE|CORRUPT)/g;
+
+type Json = Readonly<Record<string, unknown>>;
+
+export function replicaAnswers(options: ReplicaAnswersOptions): ReadonlyMap<string, JsonAnswer> {
+  const { clock, replica, upstream } = options;
+  const permits = new Permits(replica.rights, upstream);
+  return new Map<string, JsonAnswer>([
+    ['cluster', (_fields, call) => clusterAsSeen(options, call)],
+    ['leases', (fields, call) => leasesAsSeen(options, fields, call)],
+    [
+      'watchers',
+      async (fields, call) => {
+        await permits.checkAdministrator(call);
+        return watchersOf(replica.watchable, fields, undefined);
+      },
+    ],
+    [
+      'children',
+      async (fields, call) => {
+        const range = rangeOfPrefix(prefixOf(fields));
+        if (!replica.keys.holds(range)) return await childrenUpstream(options, fields, call);
+        await permits.checkReading([range], call);
+        return await childrenAsked(firstKeysIn(replica.member), fields, clock);
+      },
+    ],
+  ]);
+}
+
+async function clusterAsSeen(options: ReplicaAnswersOptions, call: CallContext): Promise<Json> {
+  const { clock, isReadOnly, replica } = options;
+  const { member, state, watchable } = replica;
+  const id = member.memberId.toString(16);
+  const seen = await upstreamAsSeen(options, call);
+  const report = reportOf(
+    { store: state.store, watchable, revision: member.revision, status: () => member.status() },
+    clock,
+  );
+  const own = {
+    id,
+    ...replica.introduction,
+    role: 'replica',
+    peerUrls: [],
+    alarms: [],
+    isReachable: true,
+    report,
+  };
+  const members = distinct([...followersOf(report), ...(seen['members'] as readonly Json[]), own]);
+  return { ...seen, servedBy: id, isReadOnly, members };
+}
+
+/** The cluster without this replica. */
+async function upstreamAsSeen(options: ReplicaAnswersOptions, call: CallContext): Promise<Json> {
+  const { replica, upstream } = options;
+  const { member, rights } = replica;
+  const here = {
+    clusterId: member.clusterId.toString(16),
+    leader: '',
+    term: member.term,
+    revision: member.revision,
+    hasAuth: rights.isOn,
+    user: '',
+    delayBoundsMs: WATCH_DELAY_BOUNDS_MS,
+    members: [],
+  };
+  if (rights.isOn && upstream.identity.tokenOf(call) === '') throw new RequestError('userEmpty');
+  // While the upstream is away, a question would wait for it.
+  if (upstream.link.current === undefined) return here;
+  const seen = await askWatchraft(upstream, 'cluster', {}, call);
+  if (seen !== undefined) return seen;
+  return { ...here, ...(await etcdAsSeen(upstream, call)) };
+}
+
+async function etcdAsSeen(upstream: Upstream, call: CallContext): Promise<Json> {
+  const ask = (name: string): Promise<Uint8Array> => askUpstream(upstream, name, EMPTY_BYTES, call);
+  const [list, status] = await Promise.all([ask(MEMBER_LIST), ask(STATUS)]);
+  const { errors, leader: leaderId } = pb.StatusResponse.decode(status);
+  const leader = uint64Of(leaderId);
+  const raised = Array.from(errors.join('\n').matchAll(ALARM), ([, id, type = '']) => ({
+    id,
+    type: type.toLowerCase(),
+  }));
+  const members = pb.MemberListResponse.decode(list).members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => {
+    const id = uint64Of(ID);
+    const role = id === leader ? 'leader' : isLearner === true ? 'learner' : 'follower';
+    const urls = { peerUrls: peerURLs, clientUrls: clientURLs };
+    const alarms = raised.filter((alarm) => alarm.id === String(id)).map(({ type }) => type);
+    return { id: id.toString(16), name, role, ...urls, alarms, isReachable: 'unknown' };
+  });
+  return { leader: leader === 0n ? '' : leader.toString(16), members };
+}
+
+async function leasesAsSeen(
+  { clock, upstream }: ReplicaAnswersOptions,
+  fields: Json,
+  call: CallContext,
+): Promise<unknown> {
+  const seen = await askWatchraft(upstream, 'leases', fields, call);
+  if (seen !== undefined) return seen;
+  return await leasesOfEtcd((name, request) => askUpstream(upstream, name, request, call), leasesAsked(fields), clock);
+}
+
+/** For keys that are not copied. */
+async function childrenUpstream(
+  { clock, upstream }: ReplicaAnswersOptions,
+  fields: Json,
+  call: CallContext,
+): Promise<unknown> {
+  const firstOf = async (range: KeyRange, limit: number): Promise<readonly FoundKey[]> => {
+    const request = encodeRangeRequest({ range, limit, serializable: true, keysOnly: true });
+    const { pairs } = decodeRangeAnswer(await askUpstream(upstream, RANGE_METHOD, request, call));
+    return pairs.map(({ key, modRevision, version }) => ({ key, modRevision, version }));
+  };
+  return (await askWatchraft(upstream, 'children', fields, call)) ?? (await childrenAsked(firstOf, fields, clock));
+}
+
+/** Undefined: the upstream does not know the question, because it is etcd. */
+async function askWatchraft(
+  upstream: Upstream,
+  name: string,
+  fields: Json,
+  call: CallContext,
+): Promise<Json | undefined> {
+  try {
+    const answer = await askUpstream(upstream, methodFor(name), Buffer.from(JSON.stringify(fields)), call);
+    return JSON.parse(Buffer.from(answer).toString('utf8')) as Json;
+  } catch (error) {
+    if (error instanceof CallError && error.status.code === Status.unimplemented) return undefined;
+    throw error;
+  }
+}
+
+/** In the visitor's name. Rejects with a CallError. */
+function askUpstream(upstream: Upstream, name: string, request: Uint8Array, call: CallContext): Promise<Uint8Array> {
+  return upstream.askAs(upstream.identity.metadataOf(call), name, request);
+}

@@ -1,0 +1,88 @@
+/**
+ * A page of an etcd's leases. etcd can only list all of them, and a lease may have a million keys. So its answers are
+ * read in slices, and only the leases of the page are asked for their time and keys.
+ */
+
+import { type Bytes, type Clock, EMPTY_BYTES, type Key } from '../../base/index.ts';
+import { ProtoReader } from '../../codec/index.ts';
+import { etcdserverpb as pb } from '../../gen/etcd.js';
+import { Slices } from '../../node/index.ts';
+import { encodeMessage, LEASE_KEYS_MAX, type LeasesAsked } from '../../rpc/index.ts';
+
+const LEASES = '/etcdserverpb.Lease/LeaseLeases';
+const TIME_TO_LIVE = '/etcdserverpb.Lease/LeaseTimeToLive';
+
+/** Fields between looks at the clock. */
+const FIELDS_PER_LOOK = 1024;
+
+/** Makes a call in the visitor's name. */
+export type Ask = (method: string, request: Bytes) => Promise<Bytes>;
+
+interface LeaseSeen {
+  readonly id: string;
+  readonly ttl: number;
+  readonly grantedTtl: number;
+  /** The first of its keys. */
+  readonly keys: readonly Key[];
+  readonly keyCount: number;
+}
+
+export interface LeasesSeen {
+  readonly total: number;
+  readonly leases: readonly LeaseSeen[];
+}
+
+export async function leasesOfEtcd(ask: Ask, asked: LeasesAsked, clock: Clock): Promise<LeasesSeen> {
+  const { total, ids } = await listed(await ask(LEASES, EMPTY_BYTES), asked, clock);
+  const leases = await Promise.all(
+    ids.map(async (id) => {
+      const request = encodeMessage(pb.LeaseTimeToLiveRequest, { ID: id, keys: true });
+      return await leaseIn(await ask(TIME_TO_LIVE, request), clock);
+    }),
+  );
+  // A lease that has ended has a negative time.
+  return { total, leases: leases.filter(({ ttl }) => ttl >= 0) };
+}
+
+/** LeaseLeasesResponse { leases = 2 { ID = 1 } } */
+async function listed(
+  answer: Bytes,
+  { id, from, limit }: LeasesAsked,
+  clock: Clock,
+): Promise<{ readonly total: number; readonly ids: readonly bigint[] }> {
+  const ids: bigint[] = [];
+  let total = 0;
+  await eachField(answer, clock, (reader) => {
+    if (reader.field !== 2) return reader.skip();
+    const isOnPage = id === undefined && total >= from && total < from + limit;
+    total++;
+    if (!isOnPage) return reader.skip();
+    const lease = reader.message();
+    if (lease.next()) ids.push(lease.bigint());
+  });
+  return { total, ids: id === undefined ? ids : [id] };
+}
+
+/** LeaseTimeToLiveResponse { ID = 2, TTL = 3, grantedTTL = 4, keys = 5 } */
+async function leaseIn(answer: Bytes, clock: Clock): Promise<LeaseSeen> {
+  const keys: Key[] = [];
+  let [id, ttl, grantedTtl, keyCount] = ['', 0, 0, 0];
+  await eachField(answer, clock, (reader) => {
+    const { field } = reader;
+    if (field === 2) id = String(reader.bigint());
+    else if (field === 3) ttl = reader.number();
+    else if (field === 4) grantedTtl = reader.number();
+    else if (field === 5 && ++keyCount <= LEASE_KEYS_MAX) keys.push(reader.key());
+    else reader.skip();
+  });
+  return { id, ttl, grantedTtl, keys, keyCount };
+}
+
+async function eachField(message: Bytes, clock: Clock, visit: (reader: ProtoReader) => void): Promise<void> {
+  const slices = new Slices(clock);
+  const reader = new ProtoReader(message);
+  for (let fields = 1; reader.next(); fields++) {
+    visit(reader);
+    if (fields % FIELDS_PER_LOOK === 0) await slices.next();
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * The console's own calls on a member. Replicas ask them for their own visitors, so each is also a gRPC method, with
+ * JSON in its messages.
+ *
+ *     POST /console/api/cluster   {}       =    /watchraft.Console/cluster   {}
+ */
+
+import type { Clock } from '../../../base/index.ts';
+import type { Member, MemberReports } from '../../../node/index.ts';
+import { WATCH_DELAY_BOUNDS_MS, type WatchableStore } from '../../../watch/index.ts';
+import type { Method, Methods } from '../../../wire/index.ts';
+import type { Callers } from '../../auth/callers.ts';
+import { firstKeysIn, rangeOfPrefix } from './children.ts';
+import { clusterAsSeen } from './cluster.ts';
+import { type Fields, fieldsIn, type JsonAnswer } from './json-call.ts';
+import { childrenAsked, prefixOf } from './key-request.ts';
+import { leasesSeenBy } from './leases.ts';
+
+export interface MemberAnswersOptions {
+  readonly clock: Clock;
+  readonly member: Member;
+  readonly reports: MemberReports;
+  readonly watchable: WatchableStore;
+  readonly callers: Callers;
+  /** The methods of the API, with their guards. */
+  readonly methods: Methods;
+  /** --console=read-only */
+  readonly isReadOnly: boolean;
+}
+
+export const WATCHERS_MAX = 200;
+
+export function memberAnswers(options: MemberAnswersOptions): ReadonlyMap<string, JsonAnswer> {
+  const { callers } = options;
+  return new Map<string, JsonAnswer>([
+    ['cluster', (_fields, call) => clusterAsSeen(options, callers.of(call))],
+    ['watchers', (fields, call) => watchersSeenBy(options, fields, callers.of(call))],
+    ['leases', (fields, call) => leasesSeenBy(options, fields, call)],
+    ['children', (fields, call) => childrenSeenBy(options, fields, callers.of(call))],
+  ]);
+}
+
+/** For replicas. */
+export const methodFor = (name: string): string => `/watchraft.Console/${name}`;
+
+export function answersAsMethods(callers: Callers, answers: ReadonlyMap<string, JsonAnswer>): Methods {
+  return new Map(
+    Array.from(answers, ([name, answer]): [string, Method] => [
+      methodFor(name),
+      {
+        kind: 'unary',
+        handler: async (request, call) => {
+          await callers.identify(call, false);
+          return Buffer.from(JSON.stringify(await answer(fieldsIn(Buffer.from(request).toString('utf8')), call)));
+        },
+      },
+    ]),
+  );
+}
+
+type Caller = ReturnType<Callers['of']>;
+
+/** All of them for whoever may see everything; others see their own: the range of a watcher tells keys. */
+function watchersSeenBy({ member, watchable }: MemberAnswersOptions, fields: Fields, caller: Caller): unknown {
+  member.auth.checkUser(caller);
+  return watchersOf(watchable, fields, member.auth.allowsAll(caller.username) ? undefined : caller.username);
+}
+
+/** The watchers of all users, if no user is given; those of one key, if the fields have it. */
+export function watchersOf(watchable: WatchableStore, { key }: Fields, user: string | undefined): unknown {
+  const { watchers: total, slowWatchers: slow } = watchable.gauges;
+  const watchers = watchable.slowest(WATCHERS_MAX, user, typeof key === 'string' ? key : undefined);
+  return { seesAll: user === undefined, total, slow, delayBoundsMs: WATCH_DELAY_BOUNDS_MS, watchers };
+}
+
+async function childrenSeenBy(
+  { clock, member }: MemberAnswersOptions,
+  fields: Fields,
+  caller: Caller,
+): Promise<unknown> {
+  member.auth.check(caller, 'read', rangeOfPrefix(prefixOf(fields)));
+  const found = await childrenAsked(firstKeysIn(member), fields, clock);
+  member.auth.checkUnmoved(caller);
+  return found;
+}

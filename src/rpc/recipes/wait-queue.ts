@@ -1,0 +1,188 @@
+/**
+ * A line of waiting candidates under a name. Each has a key that lives as long as its lease. The oldest key is the head
+ * of the line.
+ *
+ *     jobs/7b   created at 12   the head: holds the lock, or leads
+ *     jobs/3f   created at 15   waits for the deletion of jobs/7b, and watches nothing else
+ *     jobs/90   created at 21   waits for jobs/3f
+ *
+ * When a candidate in the middle leaves, the next one looks again and waits for its new predecessor. Keys and
+ * transactions are those of etcd's recipes, so clients that bring their own recipes stand in the same line.
+ */
+
+import {
+  type Bytes,
+  bytesOf,
+  EMPTY_BYTES,
+  KEY_INFINITY,
+  type Key,
+  keyOf,
+  prefixEnd,
+  present,
+  RequestError,
+} from '../../base/index.ts';
+import type { WatchableStore } from '../../watch/index.ts';
+import type { CallContext, Methods } from '../../wire/index.ts';
+import type { Callers } from '../auth/callers.ts';
+import { Changes } from './changes.ts';
+import { byCreation, Neighbours, type Pair } from './local-services.ts';
+
+/** The TTL of a lease that is granted here. It is not kept alive. */
+const SESSION_SECONDS = 60;
+
+export interface RecipeOptions {
+  /** The server's own services, with the same guards as for clients. */
+  readonly methods: Methods;
+  readonly watchable: WatchableStore;
+  readonly callers: Callers;
+}
+
+/** A place in the line. A later key with the same name is another place. */
+export interface Place {
+  readonly key: Key;
+  readonly createRevision: number;
+  readonly lease: bigint;
+}
+
+export interface Entered extends Place {
+  /** The store's revision after entering. */
+  readonly revision: number;
+  /** The pair that the lease already had in the line. */
+  readonly found: Pair | undefined;
+  /** That pair was the head: an earlier call holds the lock, or leads. */
+  readonly wasHead: boolean;
+}
+
+export class Line {
+  readonly #prefix: Key;
+  readonly #end: Key;
+  readonly #methods: Methods;
+  readonly #services: Neighbours;
+  readonly #watchable: WatchableStore;
+  readonly #callers: Callers;
+  readonly #call: CallContext;
+  readonly #uncancelled: CallContext;
+
+  constructor(name: Key, { methods, watchable, callers }: RecipeOptions, call: CallContext) {
+    this.#prefix = `${name}/`;
+    const end = prefixEnd(this.#prefix);
+    this.#end = end === KEY_INFINITY ? '\0' : end;
+    this.#methods = methods;
+    this.#services = new Neighbours(methods, call);
+    this.#watchable = watchable;
+    this.#callers = callers;
+    this.#call = call;
+    this.#uncancelled = uncancelled(call);
+  }
+
+  /**
+   * Creates a place, or finds the lease's existing one. Grants a lease if it is 0n. Rejects with the errors of KV and
+   * Lease.
+   */
+  async enter(lease: bigint, value: Bytes): Promise<Entered> {
+    const given = lease === 0n ? await this.#services.grant(SESSION_SECONDS) : lease;
+    const key = `${this.#prefix}${given.toString(16)}`;
+    const { succeeded, revision, pairs } = await this.#services.ifCreatedAt(
+      key,
+      0,
+      { request_put: { key: bytesOf(key), value, lease: given } },
+      { request_range: { key: bytesOf(key) } },
+      { request_range: byCreation(this.#prefix, this.#end, 'ASCEND') },
+    );
+    this.#callers.admit(this.#call, this.#uncancelled);
+    if (succeeded) return { key, createRevision: revision, lease: given, revision, found: undefined, wasHead: false };
+    const [found, head] = pairs;
+    const { createRevision } = present(found, 'the pair that is in the way');
+    return { key, createRevision, lease: given, revision, found, wasHead: head?.createRevision === createRevision };
+  }
+
+  /**
+   * Resolves with the store's revision when the place is the head of the line. Rejects with RequestError sessionExpired
+   * if the place is gone, and with watchCanceled if the call is cancelled.
+   */
+  async turn(place: Place): Promise<number> {
+    const changes = new Changes(this.#watchable, this.#call);
+    try {
+      for (;;) {
+        const { revision, before } = await this.#look(place);
+        if (before === undefined) return revision;
+        await changes.after(
+          revision,
+          [before, place.key].map((key) => ({ key, end: undefined })),
+        );
+      }
+    } finally {
+      changes.close();
+    }
+  }
+
+  /** The head of the line. */
+  head(): Promise<{ readonly pair: Pair | undefined; readonly revision: number }> {
+    return this.#services.first(byCreation(this.#prefix, this.#end, 'ASCEND'));
+  }
+
+  /**
+   * Calls `take` with the head of the line, and again after every change, until it returns false or the call is
+   * cancelled.
+   */
+  async follow(take: (pair: Pair, revision: number) => Promise<boolean>): Promise<void> {
+    const changes = new Changes(this.#watchable, this.#call);
+    let told: number | undefined;
+    try {
+      for (;;) {
+        const { pair, revision } = await this.head();
+        this.#callers.admit(this.#call, this.#uncancelled);
+        if (pair !== undefined && pair.modRevision !== told) {
+          told = pair.modRevision;
+          if (!(await take(pair, revision))) return;
+        }
+        await changes.after(revision, [{ key: this.#prefix, end: this.#end === '\0' ? KEY_INFINITY : this.#end }]);
+      }
+    } finally {
+      changes.close();
+    }
+  }
+
+  /** Writes a value to the place if it still exists. Resolves to the store's revision, or to undefined. */
+  async put({ key, createRevision, lease }: Place, value: Bytes): Promise<number | undefined> {
+    const put = { request_put: { key: bytesOf(key), value, lease } };
+    const { succeeded, revision } = await this.#services.ifCreatedAt(key, createRevision, put);
+    return succeeded ? revision : undefined;
+  }
+
+  /** Deletes the place if it still exists, also for a caller who has gone. Resolves to the store's revision. */
+  async leave({ key, createRevision }: Place): Promise<number> {
+    const gone = { request_delete_range: { key: bytesOf(key) } };
+    const services = new Neighbours(this.#methods, this.#uncancelled);
+    return (await services.ifCreatedAt(key, createRevision, gone)).revision;
+  }
+
+  /** The call has failed, so nobody would delete its place. A head stays: an earlier call's client relies on it. */
+  async giveUp(place: Entered, error: unknown): Promise<void> {
+    const isGone = error instanceof RequestError && error.code === 'sessionExpired';
+    if (!isGone && !place.wasHead) await this.leave(place);
+  }
+
+  /** Whether the place still exists, and its predecessor. */
+  async #look({ key, createRevision }: Place): Promise<{ revision: number; before: Key | undefined }> {
+    const { succeeded, revision, pairs } = await this.#services.ifCreatedAt(key, createRevision, {
+      request_range: byCreation(this.#prefix, this.#end, 'DESCEND', { max_create_revision: createRevision - 1 }),
+    });
+    if (!succeeded) throw new RequestError('sessionExpired');
+    const [found] = pairs;
+    return { revision, before: found === undefined ? undefined : keyOf(found.message.key ?? EMPTY_BYTES) };
+  }
+}
+
+/** The same caller. The node drops writes of a cancelled call, so what must be done after its end needs this one. */
+function uncancelled({ method, metadata, peer, commonName }: CallContext): CallContext {
+  return {
+    method,
+    metadata,
+    peer,
+    commonName,
+    cancelled: false,
+    onCancelled: () => undefined,
+    onEnded: () => undefined,
+  };
+}

@@ -1,0 +1,104 @@
+/**
+ * Replaces the damaged or missing store of a cluster member by the state of another member. The member's log must be
+ * undamaged, because it has what the member has promised. A single member has nobody to ask, and reports the damage.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Bytes, type Clock, type Logger, present } from '../../base/index.ts';
+import { raftId, type WalMetadata } from '../../codec/index.ts';
+import type { ServerConfig } from '../../config/index.ts';
+import { CONFIGURATION_STATE } from '../../machine/index.ts';
+import { StoreDamagedError } from '../../mvcc/index.ts';
+import { askMembers, askState, helloTo, type OpenChannel } from '../../peer/index.ts';
+import { BackendDamagedError, type DataDirectoryOptions, replaceStore } from '../../storage/index.ts';
+import type { Ending } from '../shutdown-reason.ts';
+import { urlsOfOthers } from './new-cluster.ts';
+
+/** Pause between two rounds of asking all members. */
+const RETRY_MS = 1000;
+
+/** The list of the members is in the damaged store, so only the flags tell of them. */
+const NOBODY_TO_ASK: string =
+  'If the cluster has other members, first try a start with all of them in --initial-cluster: ' +
+  'the store is then rebuilt from one of them.';
+
+export interface RebuildOptions {
+  readonly config: ServerConfig;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** For calls to the other members. */
+  readonly openChannel: OpenChannel;
+  readonly ending: Pick<Ending, 'unless'>;
+  readonly data: DataDirectoryOptions;
+}
+
+/**
+ * Starts. If the store is damaged and there are other members, rebuilds it and starts again. Rejects as `start` does.
+ */
+export async function startRebuilding<T>(start: () => Promise<T>, options: RebuildOptions): Promise<T> {
+  const { config, logger } = options;
+  try {
+    return await start();
+  } catch (error) {
+    const others = urlsOfOthers(config);
+    const isDoubtful = error instanceof BackendDamagedError || error instanceof StoreDamagedError;
+    if (!isDoubtful) throw error;
+    if (others.length === 0) {
+      error.message = `${error.message.replace(/\.$/, '')}. ${NOBODY_TO_ASK}`;
+      throw error;
+    }
+    logger.warn('the store is in doubt: taking the state of another member in its place', { error: error.message });
+    await rebuild(others, options);
+    return await start();
+  }
+}
+
+/** Asks until a member answers. Rejects if the log is damaged too, if the disk fails, or if the server ends. */
+async function rebuild(others: readonly string[], options: RebuildOptions): Promise<void> {
+  const { logger, ending, data } = options;
+  for (;;) {
+    const problems: unknown[] = [];
+    for (const url of others) {
+      const asked = new Asked(url, options);
+      try {
+        const { index } = await replaceStore(data, {
+          fetch: (own) => asked.state(own),
+          confState: (state) => present(state.getState(CONFIGURATION_STATE), 'the configuration in a state'),
+        });
+        logger.info('rebuilt the store from another member', { url, 'applied-index': index });
+        return;
+      } catch (error) {
+        // The problem is on this side: another member's answer would not help.
+        if (!asked.begun) throw error;
+        problems.push(error);
+      }
+    }
+    logger.warn('no member gave its state; asking again', { error: problems.map(String).join('; ') });
+    const goesOn = await ending.unless(sleep(RETRY_MS, true));
+    if (goesOn === undefined) throw new Error('the server ends, and no member has given its state');
+  }
+}
+
+/** One attempt with one member. */
+class Asked {
+  readonly #url: string;
+  readonly #options: RebuildOptions;
+  begun = false;
+
+  constructor(url: string, options: RebuildOptions) {
+    this.#url = url;
+    this.#options = options;
+  }
+
+  async *state({ clusterId, nodeId }: WalMetadata): AsyncGenerator<Bytes, void, undefined> {
+    this.begun = true;
+    const { clock, openChannel } = this.#options;
+    const { members } = await askMembers([this.#url], openChannel);
+    const to = present(
+      members.find(({ peerUrls }) => peerUrls.includes(this.#url)),
+      `the member at ${this.#url}`,
+    );
+    const hello = helloTo(raftId(to.id), { clusterId, memberId: raftId(nodeId) });
+    yield* askState(openChannel(this.#url), hello, clock);
+  }
+}

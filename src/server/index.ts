@@ -1,0 +1,7 @@
+/** The composition root. member-server.ts wires up a member, replica-server.ts a replica. */
+
+export { describedCluster } from './bootstrap/new-cluster.ts';
+export { type Host, runServer, startServer } from './member-server.ts';
+export { Ending } from './shutdown-reason.ts';
+export { startFields } from './start-fields.ts';
+export { welcome } from './welcome.ts';

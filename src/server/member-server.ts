@@ -1,0 +1,281 @@
+/**
+ * Puts the parts of a server together, runs it, and takes it apart again.
+ *
+ *     boot the node -> serve clients -> a signal, or a fatal error -> stop serving -> stop the node
+ */
+
+import { randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Clock, type Failpoints, type Logger, SeededPrng } from '../base/index.ts';
+import type { Environment } from '../config/index.ts';
+import { quotaBytesOf, type ServerConfig } from '../config/index.ts';
+import {
+  type BootedNode,
+  type BootOptions,
+  boot,
+  type DiskTrouble,
+  type Node,
+  type NodeIdentity,
+  type NodeSettings,
+  RealClock,
+} from '../node/index.ts';
+import { boundYoungGeneration, collectRarely, compileSooner, openGofail, tellReady } from '../ops/index.ts';
+import {
+  DataDirectoryError,
+  type DataDirectoryOptions,
+  errorCode,
+  hasWal,
+  LevelTables,
+  NodeDisk,
+  openDataDirectory,
+} from '../storage/index.ts';
+import { discovered } from './bootstrap/discovery.ts';
+import { type Asking, type NewCluster, newCluster, rejoinedCluster } from './bootstrap/new-cluster.ts';
+import { startRebuilding } from './bootstrap/store-from-peers.ts';
+import { memoryLimitsOf } from './memory-limits.ts';
+import { type MemberMetrics, memberMetrics, metricsOf } from './metrics/member-metrics.ts';
+import { type Monitoring, serveMonitoring } from './metrics/monitoring.ts';
+import { jwtTokens } from './ports/client-auth.ts';
+import { type ClientServicesOptions, serveClients } from './ports/client-services.ts';
+import { memberTls } from './ports/member-tls.ts';
+import { openPeerPort } from './ports/peer-port.ts';
+import { Ending } from './shutdown-reason.ts';
+
+/** How long calls under way may take when the member is stopped. */
+const GRACE_MS = 1000;
+
+/** A member that joins, and to which nobody answers, asks again after this time. */
+const ASK_AGAIN_MS = 1000;
+
+/**
+ * The ids of proposals begin at a random number below this, so that entries of an earlier run match none of this one.
+ */
+const FIRST_PROPOSAL_ID_MAX = 2 ** 47;
+
+/** The surroundings of a server: a process of its own, or a program that embeds it. */
+export interface Host {
+  readonly logger: Logger;
+  /** The variables that set failpoints are read from here. */
+  readonly env: Environment;
+  readonly ending: Ending;
+  /** Called when the member runs, before it has found a leader. */
+  readonly booted?: (node: Node) => void;
+  /** Called when clients are served. */
+  readonly serving: () => unknown;
+  /** Whether a leader hands over to another member first. True if not given; false if all members stop. */
+  readonly handsOver?: boolean;
+  /** Whether the process goes on without the server. Then a start that is cut short is closed as well. */
+  readonly goesOn?: boolean;
+}
+
+/** Runs a server that has the process to itself. `greet` is called when clients are served. */
+export async function startServer(
+  config: ServerConfig,
+  logger: Logger,
+  env: Environment,
+  greet: () => void,
+): Promise<void> {
+  boundYoungGeneration();
+  collectRarely();
+  const serving = (): Promise<void> => {
+    greet();
+    return tellReady(env, logger);
+  };
+  await runServer(config, { logger, env, ending: new Ending(logger), booted: compileSooner, serving });
+}
+
+/**
+ * Resolves when the server has stopped. Rejects if it cannot start or go on. Everything is closed then, except after a
+ * start that a signal has interrupted: the process ends, and leaves the data as after a crash.
+ */
+export async function runServer(given: ServerConfig, host: Host): Promise<void> {
+  const { logger, env, ending } = host;
+  const { failpoints, ...gofail } = await openGofail(env, logger);
+  let metrics: MemberMetrics | undefined;
+  let booting: Promise<BootedNode> | undefined;
+  let booted: BootedNode | undefined;
+  let monitoring: Monitoring | undefined;
+  try {
+    const clock = new RealClock();
+    const config = await ending.unless(completed(given, clock, logger));
+    if (config === undefined) return;
+    const tls = await memberTls({ config, clock, logger });
+    const jwt = await jwtTokens(config, clock);
+    const cluster = await ending.unless(clusterOf(config, { ...tls, logger, pause: () => pause(ending) }));
+    if (cluster === undefined) return;
+    const { identity } = cluster;
+    const { metricsExtensive: extensive, requestWarningMs: warningMs } = config;
+    metrics = memberMetrics({ clock, logger, identity, extensive, warningMs, fileEnds: tls.ends });
+    const parts = { config, clock, logger, tls, jwt, metrics, failpoints };
+    booting = bootMember({ ...parts, cluster, ending });
+    booted = await ending.unless(booting);
+    if (booted === undefined) return;
+    const { node, reports } = booted;
+    host.booted?.(node);
+    metrics.watch(metricsOf(booted));
+    monitoring = await serveMonitoring({ ...parts, node });
+    const isReady = await ending.unless(booted.ready.then(() => true));
+    if (isReady === true) await serveUntil(host, { ...parts, node, reports });
+  } finally {
+    ending.close();
+    await monitoring?.close(GRACE_MS);
+    metrics?.close();
+    if (host.goesOn === true) booted ??= await booting?.catch(() => undefined);
+    await booted?.stop({ handsOver: host.handsOver ?? true });
+    gofail.close();
+  }
+  logger.info('the member has stopped');
+}
+
+interface MemberParts extends Omit<ClientServicesOptions, 'node' | 'reports'> {
+  readonly cluster: NewCluster;
+  readonly ending: Ending;
+}
+
+/**
+ * Opens the data and the peer port. If the store is damaged, asks the other members for theirs, for as long as it
+ * takes.
+ */
+function bootMember(parts: MemberParts): Promise<BootedNode> {
+  const { config, clock, logger, tls, metrics, failpoints, cluster, ending } = parts;
+  const { identity } = cluster;
+  const data = (hears: DiskTrouble): DataDirectoryOptions =>
+    dataOptions({ config, clock, logger, identity, metrics, hears, failpoints });
+  const options: BootOptions = {
+    ...cluster,
+    settings: nodeSettings(config),
+    clock,
+    logger,
+    observer: metrics.nodeObserver,
+    open: (hears) => openDataDirectory(data(hears)),
+    firstProposalId: randomInt(1, FIRST_PROPOSAL_ID_MAX),
+    network: (end) =>
+      openPeerPort({ config, clock, logger, tls, observer: metrics.metrics.peers, urls: identity.peerUrls, end }),
+    fastForward: config.fastForward,
+    forceNewCluster: config.forceNewCluster,
+    tickMs: config.heartbeatMs,
+    electionTicks: Math.floor(config.electionMs / config.heartbeatMs),
+    catchUpEntries: config.catchUpEntries,
+    prng: new SeededPrng(randomInt(2 ** 47)),
+    fatal: (error) => ending.fail(error),
+    failpoints,
+  };
+  const { openChannel } = tls;
+  return startRebuilding(() => boot(options), { config, clock, logger, openChannel, ending, data: data(DEAF) });
+}
+
+/** Serves clients until the server ends. Rejects with the error that ends it, if there is one. */
+async function serveUntil({ ending, serving, handsOver = true }: Host, options: ClientServicesOptions): Promise<void> {
+  const { config, logger, metrics, node } = options;
+  const clients = await serveClients(options);
+  metrics.metrics.watchLoop();
+  logger.info('ready to serve client requests', {
+    'member-id': node.memberId,
+    'cluster-id': node.clusterId,
+    'listen-client-urls': config.listenClientUrls.map(({ text }) => text),
+  });
+  // Not awaited: whoever is told may be slow to take it, and the member must end when it is asked to.
+  void serving();
+  const failure = await ending.begun;
+  // Before clients are disconnected: while there is no leader, other members refuse clients that require one, such as
+  // Kubernetes' watches.
+  if (failure === undefined && handsOver) await node.changes.handOver();
+  await clients.close(GRACE_MS);
+  if (failure !== undefined) throw failure;
+}
+
+/** Adds the members that discovery finds. A member with a log knows them already. */
+async function completed(config: ServerConfig, clock: Clock, logger: Logger): Promise<ServerConfig> {
+  return (await hasLog(walDirectoryOf(config))) ? config : await discovered(config, { clock, logger });
+}
+
+/** A member with a log ignores the flags for a new cluster, except its name. */
+async function clusterOf(config: ServerConfig, asking: Asking): Promise<NewCluster> {
+  if (await hasLog(walDirectoryOf(config))) return await rejoinedCluster(config, asking.openChannel);
+  if (config.forceNewCluster && config.initialCluster.length > 1) {
+    throw new Error(
+      `--force-new-cluster goes on with the data of one member, and there is none in ${config.dataDirectory}: give --data-dir the data of the member ` +
+        'that is to go on, or leave the flag out',
+    );
+  }
+  return await newCluster(config, asking);
+}
+
+async function pause(ending: Ending): Promise<void> {
+  if ((await ending.unless(sleep(ASK_AGAIN_MS, true))) === undefined) throw new Error('the server ends');
+}
+
+const walDirectoryOf = (config: ServerConfig): string => config.walDirectory ?? `${config.dataDirectory}/member/wal`;
+
+async function hasLog(walDirectory: string): Promise<boolean> {
+  try {
+    return await hasWal(new NodeDisk(), walDirectory);
+  } catch (error) {
+    // Other problems are reported when the directory is opened.
+    if (['ENOENT', 'ENOTDIR'].includes(errorCode(error) ?? '')) return false;
+    const user = process.getuid?.() ?? '';
+    const reason =
+      errorCode(error) === 'EACCES'
+        ? `user ${user} may not read it. Start the member as the owner of its data, or give them to this user with chown -R`
+        : 'it cannot be read';
+    throw new DataDirectoryError(walDirectory, reason, { cause: error });
+  }
+}
+
+function nodeSettings(config: ServerConfig): NodeSettings {
+  return {
+    quotaBytes: quotaBytesOf(config),
+    memory: memoryLimitsOf(config.memoryQuotaBytes),
+    // The longest time that etcd's clients expect: five seconds and two elections.
+    proposalTimeoutMs: 5000 + 2 * config.electionMs,
+    checkpointEntries: config.snapshotEntries,
+    compactionBatchKeysMax: config.compactionBatchRevisionsMax,
+    compactionPauseMs: config.compactionPauseMs,
+    applyWarningMs: config.applyWarningMs,
+    autoCompaction: config.autoCompaction,
+    corruptCheckMs: config.corruptCheckMs,
+    learnersMax: config.learnersMax,
+    strictReconfigCheck: config.strictReconfigCheck,
+    transferMs: config.electionMs,
+    authTokenTtlMs: config.auth.tokenTtlMs,
+  };
+}
+
+interface DataOptions {
+  readonly config: ServerConfig;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly identity: NodeIdentity;
+  readonly metrics: MemberMetrics;
+  readonly hears: DiskTrouble;
+  readonly failpoints: Failpoints | undefined;
+}
+
+function dataOptions(options: DataOptions): DataDirectoryOptions {
+  const { config, clock, logger, identity, metrics, hears, failpoints } = options;
+  return {
+    disk: new NodeDisk({ syncs: !config.noFsync }),
+    path: config.dataDirectory,
+    walPath: config.walDirectory,
+    metadata: { nodeId: identity.memberId, clusterId: identity.clusterId },
+    wal: {
+      ...metrics.walObserver,
+      clock,
+      onSpaceChange: (isShort) => hears.spaceChanged('write-ahead log', isShort),
+      failpoints,
+    },
+    tables: new LevelTables((rest) => {
+      logger.warn('cut the end off a log of the store; the write-ahead log has what is missing', { ...rest });
+    }),
+    backend: {
+      ...metrics.backendObserver,
+      onFailure: (error) => hears.storeFailed(error),
+      onSpaceChange: (isFull) => hears.spaceChanged('store', isFull),
+      clock,
+      failpoints,
+    },
+  };
+}
+
+/** Before there is a node, problems of the disk are reported by rejections. */
+const DEAF: DiskTrouble = { storeFailed: () => undefined, spaceChanged: () => undefined };

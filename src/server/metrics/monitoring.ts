@@ -1,0 +1,101 @@
+/**
+ * Metrics, health and slow watchers over plain HTTP, on the client port and on separate addresses
+ * (--listen-metrics-urls). The separate ones are open from the start, because a member without a leader does not open
+ * its client port.
+ */
+
+import type { Clock, Logger } from '../../base/index.ts';
+import type { MemberUrl, ServerConfig } from '../../config/index.ts';
+import type { Member } from '../../node/index.ts';
+import { type Checks, httpRoutes } from '../../rpc/index.ts';
+import type { TlsPolicy } from '../../tls/index.ts';
+import type { WatchableStore } from '../../watch/index.ts';
+import { HttpServer, type HttpServerOptions, PortMux } from '../../wire/index.ts';
+import { listenAll } from '../ports/listen.ts';
+import type { MemberTls } from '../ports/member-tls.ts';
+import type { MemberMetrics } from './member-metrics.ts';
+
+/** Watchers in /debug/watchers: those that lag most. */
+const WATCHERS_SHOWN_MAX = 1000;
+
+/** A member or a replica. */
+export interface Monitored extends Member {
+  readonly watchable: WatchableStore;
+  /** Further checks of /readyz. */
+  readonly readiness?: Checks;
+  readonly upstreamAuth?: { readonly isOn: boolean };
+}
+
+export interface MonitoringOptions {
+  readonly config: ServerConfig;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly tls: MemberTls;
+  readonly node: Monitored;
+  readonly metrics: MemberMetrics;
+}
+
+export interface Monitoring {
+  /** Refuses new connections and lets requests under way finish for at most `graceMs`. */
+  close(graceMs: number): Promise<void>;
+}
+
+/** Opens the addresses for metrics. Rejects if it cannot listen at one of them; then none is open. */
+export async function serveMonitoring(options: MonitoringOptions): Promise<Monitoring> {
+  const { config, tls } = options;
+  const server = new HttpServer(httpOptions(options));
+  const ports: PortMux[] = [];
+  const close = async (graceMs: number): Promise<void> => {
+    await Promise.all([...ports.map((port) => port.close()), server.close(graceMs)]);
+  };
+  try {
+    const policyOf = (url: MemberUrl): TlsPolicy | undefined => tls.policyOf('client', url);
+    await listenAll(
+      { flag: 'listen-metrics-urls', urls: config.listenMetricsUrls, policyOf, reusePort: config.reusePort },
+      async (place, entrance) => {
+        const port = new PortMux({
+          ...entrance,
+          grpc: (socket) => socket.destroy(),
+          http: (socket) => server.accept(socket),
+          onRefused: tls.refused('client'),
+        });
+        await port.listenAt(place);
+        ports.push(port);
+      },
+    );
+  } catch (error) {
+    await close(0);
+    throw error;
+  }
+  return { close };
+}
+
+export function httpOptions({
+  clock,
+  logger,
+  metrics,
+  node,
+}: Pick<MonitoringOptions, 'clock' | 'logger' | 'metrics' | 'node'>): HttpServerOptions {
+  return {
+    routes: routesOf(clock, node, metrics),
+    onError: (path, error) => logger.error('answering an HTTP request failed', { path, error }),
+  };
+}
+
+function routesOf(clock: Clock, node: Monitored, { metrics }: MemberMetrics): ReturnType<typeof httpRoutes> {
+  return httpRoutes({
+    member: node,
+    clock,
+    readiness: node.readiness,
+    upstreamAuth: node.upstreamAuth,
+    observer: {
+      health: (isHealthy) => {
+        if (isHealthy) metrics.counts.healthSuccesses++;
+        else metrics.counts.healthFailures++;
+      },
+      check: (type, name, isHealthy) => metrics.healthChecked(type, name, isHealthy),
+    },
+    metrics: async () => ({ contentType: metrics.contentType, text: await metrics.render() }),
+    watchers: () => node.watchable.describe(WATCHERS_SHOWN_MAX),
+  });
+}

@@ -1,0 +1,54 @@
+/** A replica's metrics: those of a member as far as they apply, and how far the replica is behind. */
+
+import type { Replica } from '../../replica/index.ts';
+import type { MemberMetricsOptions, MetricsSource } from './member-metrics.ts';
+import { storeFigures } from './store-gauges.ts';
+
+const SECOND_MS = 1000;
+
+/** All are 0 until the replica runs. */
+export function replicaMetrics(replica: () => Replica | undefined): MemberMetricsOptions['more'] {
+  const read = (number: (replica: Replica) => number) => (): number => {
+    const running = replica();
+    return running === undefined ? 0 : number(running);
+  };
+  return [
+    {
+      type: 'gauge',
+      name: 'watchraft_replica_following',
+      help: '1 if the replica has a watch upstream, else 0.',
+      read: read(({ isFollowing }) => Number(isFollowing)),
+    },
+    {
+      type: 'gauge',
+      name: 'watchraft_replica_behind_revisions',
+      help: 'Revisions that the upstream is known to have and the replica has not.',
+      read: read(({ lag, state }) => Math.max(0, lag.upstreamRevision - state.currentRevision)),
+    },
+    {
+      type: 'gauge',
+      name: 'watchraft_replica_behind_seconds',
+      help: 'Time since the replica last had everything; 0 while it has.',
+      read: read(({ lag }) => lag.milliseconds / SECOND_MS),
+    },
+    {
+      type: 'counter',
+      name: 'watchraft_replica_questions_total',
+      help: 'Questions for the revision of the upstream, each for all reads that waited.',
+      read: read(({ questions }) => questions.count),
+    },
+  ];
+}
+
+export function metricsSource({ member, state, watchable }: Replica): MetricsSource {
+  return {
+    alarms: () => [],
+    disks: () => member.status().disks,
+    live: () => ({
+      ...storeFigures(state.store, watchable, member.status()),
+      memoryBytes: state.store.memory.bytes,
+      dataHeapBytes: state.store.memory.heapBytes,
+      openReads: member.openReads,
+    }),
+  };
+}

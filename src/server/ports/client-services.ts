@@ -1,0 +1,101 @@
+/** The services of one member on its client port. */
+
+import { randomInt } from 'node:crypto';
+import { type Clock, type Failpoints, InvariantError, type Logger } from '../../base/index.ts';
+import type { ServerConfig } from '../../config/index.ts';
+import type { MemberReports, Node } from '../../node/index.ts';
+import {
+  answersAsMethods,
+  type JwtTokens,
+  memberAnswers,
+  ServingState,
+  services,
+  watchMethod,
+} from '../../rpc/index.ts';
+import type { MemberMetrics } from '../metrics/member-metrics.ts';
+import { clientAuth } from './client-auth.ts';
+import { openClientPort } from './client-port.ts';
+import { siteOf } from './console-site.ts';
+import type { MemberTls } from './member-tls.ts';
+
+export interface ClientServicesOptions {
+  readonly config: ServerConfig;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly tls: MemberTls;
+  /** Undefined: tokens are simple. */
+  readonly jwt: JwtTokens | undefined;
+  readonly node: Node;
+  readonly reports: MemberReports;
+  readonly metrics: MemberMetrics;
+  readonly failpoints: Failpoints | undefined;
+}
+
+export interface ClientServices {
+  /** Refuses new connections and lets calls under way finish for at most `graceMs`. */
+  close(graceMs: number): Promise<void>;
+}
+
+/** Rejects if it cannot listen at one of the addresses; then none is open. */
+export async function serveClients(options: ClientServicesOptions): Promise<ClientServices> {
+  const { config, clock, logger, node, metrics, failpoints } = options;
+  const serving = new ServingState(true);
+  const auth = clientAuth(config, node, clock, options.jwt);
+  const watch = watchMethod({
+    watchable: node.watchable,
+    clock,
+    header: node,
+    requestBytesMax: config.requestBytesMax,
+    progressIntervalMs: config.watchProgressMs,
+    prng: { next: () => randomInt(2 ** 32) },
+    observe: metrics.watchResponsesSent,
+    member: node,
+    callers: auth.callers,
+    failpoints,
+  });
+  const api = services({
+    member: node,
+    clock,
+    electionMs: config.electionMs,
+    requestBytesMax: config.requestBytesMax,
+    txnOpsMax: config.txnOperationsMax,
+    serving,
+    ...auth,
+    watch,
+    called: metrics.metrics.clientRequest,
+    promoted: metrics.metrics.promoted,
+    failpoints,
+    watchable: node.watchable,
+  });
+  const answers = memberAnswers({
+    clock,
+    member: node,
+    reports: options.reports,
+    watchable: node.watchable,
+    callers: auth.callers,
+    methods: api,
+    isReadOnly: config.console === 'read-only',
+  });
+  const forReplicas = config.console === 'off' ? [] : answersAsMethods(auth.callers, answers);
+  const calls = {
+    methods: new Map([...api, ...forReplicas]),
+    observer: metrics.callObserver,
+    onError: (method: string, error: unknown) => {
+      logger.error('answering a call failed', { method, error });
+      // An invariant is broken: the member must stop before it answers anybody else.
+      if (error instanceof InvariantError) node.failed(error);
+    },
+  };
+  const site = siteOf({ config, clock, logger, callers: auth.callers, answers });
+  const port = await openClientPort({ ...options, calls, site }).catch(async (error: unknown) => {
+    await auth.passwords.close();
+    throw error;
+  });
+  return {
+    close: async (graceMs) => {
+      serving.set(false);
+      await auth.passwords.close();
+      await port.close(graceMs);
+    },
+  };
+}

@@ -1,0 +1,110 @@
+/** The peer port of one member, where it receives from other members. It sends to their peer ports. */
+
+import { randomInt } from 'node:crypto';
+import { CLUSTER_VERSION, type Clock, type Logger, SERVER_VERSION, SeededPrng } from '../../base/index.ts';
+import { raftId } from '../../codec/index.ts';
+import type { ServerConfig } from '../../config/index.ts';
+import type { PeerEnd, PeerNetwork } from '../../node/index.ts';
+import {
+  GrpcPeers,
+  PEER_REQUEST_BYTES_MAX,
+  type PeerObserver,
+  peerMethods,
+  QUESTIONS_OPEN_MAX,
+} from '../../peer/index.ts';
+import { BACKEND_FORMAT } from '../../storage/index.ts';
+import { ClientPort, getOnly, unobserved } from '../../wire/index.ts';
+import { listenAll } from './listen.ts';
+import type { MemberTls } from './member-tls.ts';
+
+const KEEPALIVE_INTERVAL_MS = 10_000;
+const KEEPALIVE_TIMEOUT_MS = 5000;
+/** Members ping more often than clients may. */
+const CLIENT_PING_MIN_MS = 500;
+const CLOSE_GRACE_MS = 200;
+
+export interface PeerPortOptions {
+  readonly config: ServerConfig;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly tls: MemberTls;
+  readonly observer: PeerObserver;
+  /** Where this member says that it can be reached; none if it has not moved. */
+  readonly urls: readonly string[];
+  readonly end: PeerEnd;
+}
+
+/** Rejects if it cannot listen at one of the addresses; then none is open. */
+export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwork> {
+  const { config, clock, logger, tls, observer, urls, end } = options;
+  const { clusterId } = end;
+  const memberId = raftId(end.memberId);
+  const transport = new GrpcPeers({
+    clusterId,
+    memberId,
+    urls,
+    clock,
+    prng: new SeededPrng(randomInt(2 ** 47)),
+    logger,
+    observer,
+    openChannel: tls.openChannel,
+    storeFormat: BACKEND_FORMAT,
+    hasEmptyLog: () => end.hasEmptyLog?.() === true,
+    excluded: (why) => end.excluded?.(why),
+    reportDown: (peer, isDown) => end.reportDown?.(peer, isDown),
+  });
+  const port = await ClientPort.make({
+    wire: config.wire,
+    grpc: {
+      methods: peerMethods({
+        clusterId,
+        memberId,
+        receiver: end,
+        heardFrom: (peer) => transport.heardFrom(peer),
+        members: () => end.members(),
+        state: () => end.state(),
+        clock,
+        logger,
+        observer,
+      }),
+      requestBytesMax: PEER_REQUEST_BYTES_MAX,
+      streamsMax: QUESTIONS_OPEN_MAX,
+      keepaliveIntervalMs: KEEPALIVE_INTERVAL_MS,
+      keepaliveTimeoutMs: KEEPALIVE_TIMEOUT_MS,
+      clientPingMinMs: CLIENT_PING_MIN_MS,
+      clock,
+      observer: unobserved,
+      onError: (method, error) => logger.error('answering another member failed', { method, error }),
+    },
+    http: {
+      routes: new Map([['/version', getOnly(version)]]),
+      onError: (path, error) => logger.error('answering an HTTP request failed', { path, error }),
+    },
+    onRefused: tls.refused('peer'),
+  });
+  const close = async (): Promise<void> => {
+    await transport.close();
+    await port.close(CLOSE_GRACE_MS);
+  };
+  try {
+    await listenAll(
+      {
+        flag: 'listen-peer-urls',
+        urls: config.listenPeerUrls,
+        policyOf: (url) => tls.policyOf('peer', url),
+        reusePort: config.reusePort,
+      },
+      (place, entrance) => port.listenAt(place, entrance),
+    );
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return { transport, close };
+}
+
+const version = (): { status: number; headers: Record<string, string>; body: string } => ({
+  status: 200,
+  headers: { 'Content-Type': 'application/json' },
+  body: JSON.stringify({ etcdserver: SERVER_VERSION, etcdcluster: CLUSTER_VERSION }),
+});

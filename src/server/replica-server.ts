@@ -1,0 +1,161 @@
+/** Puts a replica together, runs it, and takes it apart again. */
+
+import { randomBytes, randomInt } from 'node:crypto';
+import type { Clock, Logger } from '../base/index.ts';
+import type { ReplicaConfig } from '../config/index.ts';
+import { RealClock } from '../node/index.ts';
+import { boundYoungGeneration, collectRarely } from '../ops/index.ts';
+import { Complaints } from '../peer/index.ts';
+import {
+  HeldKeys,
+  OtherHistoryError,
+  Replica,
+  replicaAnswers,
+  replicaMethods,
+  type Upstream,
+} from '../replica/index.ts';
+import { answersAsMethods, Callers, ServingState } from '../rpc/index.ts';
+import { LevelTables, NodeDisk } from '../storage/index.ts';
+import { type MemberMetrics, memberMetrics } from './metrics/member-metrics.ts';
+import { serveMonitoring } from './metrics/monitoring.ts';
+import { metricsSource, replicaMetrics } from './metrics/replica-metrics.ts';
+import { openUpstream } from './open-upstream.ts';
+import { openClientPort } from './ports/client-port.ts';
+import { siteOf } from './ports/console-site.ts';
+import { type MemberTls, memberTls } from './ports/member-tls.ts';
+import { Ending } from './shutdown-reason.ts';
+
+/** How long calls under way may take when the replica is stopped. */
+const GRACE_MS = 1000;
+
+/** Resolves when the replica has stopped. Rejects if it cannot start or go on. */
+export async function startReplica(config: ReplicaConfig, logger: Logger): Promise<void> {
+  boundYoungGeneration();
+  collectRarely();
+  for (let beginsAnew = false; ; beginsAnew = true) {
+    try {
+      await runReplica(config, logger, beginsAnew);
+      logger.info('the replica has stopped');
+      return;
+    } catch (error) {
+      if (!(error instanceof OtherHistoryError)) throw error;
+      // Its clients are disconnected and reconnect, like those of a member that was restored.
+      logger.warn('the upstream has another history than before; beginning anew', { error });
+    }
+  }
+}
+
+async function runReplica(config: ReplicaConfig, logger: Logger, beginsAnew: boolean): Promise<void> {
+  const { server } = config;
+  const clock = new RealClock();
+  const complaints = new Complaints(clock);
+  const ending = new Ending(logger);
+  const fatal = (error: Error): void => ending.fail(error);
+  const memberId = randomBytes(8).readBigUInt64BE();
+  let replica: Replica | undefined;
+  let tls: MemberTls | undefined;
+  const metrics = memberMetrics({
+    clock,
+    logger,
+    identity: { memberId },
+    extensive: server.metricsExtensive,
+    warningMs: server.requestWarningMs,
+    more: replicaMetrics(() => replica),
+    fileEnds: () => tls?.ends() ?? [],
+  });
+  let upstream: Upstream | undefined;
+  try {
+    tls = await memberTls({ config: server, clock, logger });
+    upstream = openUpstream({ config, clock, logger, complaints, fatal });
+    const starting = Replica.start({
+      upstream,
+      clock,
+      logger,
+      complaints,
+      disk: new NodeDisk(),
+      tables: new LevelTables(),
+      path: server.dataDirectory,
+      backend: { ...metrics.backendObserver, clock, onFailure: fatal },
+      keys: new HeldKeys(config.prefixes),
+      introduction: config.introduction,
+      memberId,
+      beginsAnew,
+      fatal,
+    });
+    replica = await Promise.race([starting, ending.begun.then(() => undefined)]);
+    if (replica !== undefined) await serve({ config, clock, logger, tls, metrics, upstream, replica, ending });
+    const failure = await ending.begun;
+    if (failure !== undefined) throw failure;
+  } finally {
+    ending.close();
+    upstream?.link.close();
+    metrics.close();
+    await replica?.stop();
+  }
+}
+
+interface Serving {
+  readonly config: ReplicaConfig;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly tls: MemberTls;
+  readonly metrics: MemberMetrics;
+  readonly upstream: Upstream;
+  readonly replica: Replica;
+  readonly ending: Ending;
+}
+
+/** Serves clients until the end begins. */
+async function serve({ config, clock, logger, tls, metrics, upstream, replica, ending }: Serving): Promise<void> {
+  const { server } = config;
+  const serving = new ServingState(true);
+  const monitoring = await serveMonitoring({ config: server, clock, logger, tls, node: replica.member, metrics });
+  const callers = new Callers({ member: replica.member, clock, jwt: undefined, usesCertificates: false });
+  const answers = replicaAnswers({ replica, upstream, clock, isReadOnly: server.console === 'read-only' });
+  const methods = replicaMethods({
+    replica,
+    upstream,
+    clock,
+    prng: { next: () => randomInt(2 ** 32) },
+    serving,
+    progressIntervalMs: server.watchProgressMs,
+    requestBytesMax: server.requestBytesMax,
+    txnOpsMax: server.txnOperationsMax,
+    observe: metrics.watchResponsesSent,
+  });
+  const forReplicas = server.console === 'off' ? [] : answersAsMethods(callers, answers);
+  const calls = {
+    methods: new Map([...methods, ...forReplicas]),
+    observer: metrics.callObserver,
+    onError: (method: string, error: unknown) => logger.error('answering a call failed', { method, error }),
+  };
+  const site = siteOf({ config: server, clock, logger, callers, answers });
+  metrics.watch(metricsSource(replica));
+  metrics.metrics.watchLoop();
+  try {
+    let isOver = false;
+    while (!isOver) {
+      const turnedOn = replica.rights.untilTurnedOn().then(() => false);
+      const port = await openClientPort({
+        config: server,
+        clock,
+        logger,
+        tls,
+        node: replica.member,
+        metrics,
+        calls,
+        site,
+      });
+      logger.info('ready to serve client requests', {
+        'cluster-id': replica.member.clusterId,
+        'listen-client-urls': server.listenClientUrls.map(({ text }) => text),
+      });
+      isOver = await Promise.race([ending.begun.then(() => true), turnedOn]);
+      if (isOver) serving.set(false);
+      else logger.info('auth was turned on upstream: all clients have to come in again');
+      await port.close(GRACE_MS);
+    }
+  } finally {
+    await monitoring.close(GRACE_MS);
+  }
+}

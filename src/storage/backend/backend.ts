@@ -1,0 +1,267 @@
+/**
+ * The applied state of one member on disk: the store's records, the applied index, and the small state of the machine.
+ *
+ * It is written without sync, in batches. Each batch holds the state after some entry of the log. A crash may lose the
+ * newest batches, never half of one, and the entries are applied again from the log. checkpoint() tells which entries
+ * are no longer needed for that.
+ */
+
+import { type Bytes, type Clock, type Failpoints, messageOf } from '../../base/index.ts';
+import type { Backend, ScannedRecord, StoreMark } from '../../mvcc/index.ts';
+import type { Position } from '../../raft/index.ts';
+import { isOutOfSpace } from '../disk/disk.ts';
+import type { RecordTotals } from './record-totals.ts';
+
+/** How far the log has been applied. */
+export interface Applied extends Position {
+  /** raftpb.ConfState as of `index`. */
+  readonly confState?: Bytes;
+}
+
+export interface Item {
+  readonly name: string;
+  readonly value: Bytes;
+}
+
+export interface DurableBackend extends Backend {
+  /** The mark in the table when it was opened. */
+  readonly mark: StoreMark;
+  readonly applied: Applied;
+  /** The totals of all records. `changes` counts from when it was opened. */
+  readonly totals: Pick<RecordTotals, 'count' | 'hashSum' | 'changes'>;
+
+  /**
+   * Puts small state under a name, such as the alarms or the members. It is part of the batch, like the records. Copies
+   * `value`.
+   */
+  putState(name: string, value: Bytes): void;
+  /** The value put last, whether it has been written yet or not; undefined if there is none. Must not be changed. */
+  getState(name: string): Bytes | undefined;
+
+  /**
+   * Puts a note about this copy of the store. It is not part of the state, and not in snapshots. It is written in the
+   * background, together with what was committed before.
+   */
+  putNote(name: string, value: Bytes): void;
+  /** The note as last written; undefined if there is none, or if it is damaged. */
+  getNote(name: string): Bytes | undefined;
+
+  /**
+   * Puts one of possibly very many things of a kind, such as leases. Each is a row of its own, and is read at the start
+   * only. Names consist of visible ASCII characters without '/'.
+   */
+  putItem(kind: string, name: string, value: Bytes): void;
+  deleteItem(kind: string, name: string): void;
+  /**
+   * All items of a kind as found when it was opened, in order of their names, in chunks. Throws BackendDamagedError.
+   */
+  items(kind: string): AsyncIterable<readonly Item[]>;
+
+  /**
+   * Ends the batch: everything put or deleted since the last commit is the state after entry `applied`. It is written
+   * in the background.
+   */
+  commit(applied: Applied): void;
+  /** A promise to wait for before more is applied, if too much is not written yet. */
+  pressure(): Promise<void> | undefined;
+  /**
+   * To be called before an entry that is applied in steps. What is committed already can be written before the entry
+   * ends, and even if it never does.
+   */
+  apart(): void;
+
+  /**
+   * All records in order of (main, sub), in chunks, for the start. It must be read to its end before anything is
+   * written. Throws BackendDamagedError at the first record that is not as it was written, or at the end if one is
+   * missing.
+   *
+   * With `from`, only the records of revision `from` on that are on disk. This can be read at any time. The caller must
+   * compare `totals` if none may be missing.
+   */
+  scan(from?: number): AsyncIterable<readonly ScannedRecord[]>;
+  /**
+   * As scan(), in a small part of the time if there are many: gives each record to `take`, and pauses after some.
+   * `count` is about how many there are; by default all.
+   */
+  eachRecord(take: TakeRecord, from?: number, count?: number): AsyncIterable<void>;
+
+  /**
+   * Makes everything committed so far durable, and resolves with the entry up to which it is. Rejects while the disk is
+   * full.
+   */
+  checkpoint(): Promise<Applied>;
+
+  /**
+   * The whole state as of the last commit, to be sent elsewhere. Writes go on. Rejects with SnapshotRefusedError if
+   * SNAPSHOTS_OPEN_MAX are open, and with the failure once the backend has failed. Closing the backend closes the
+   * snapshot, and a full disk may. onSnapshot is not called for a snapshot that stays in this process.
+   */
+  snapshot(staysHere?: boolean): Promise<StateSnapshot>;
+
+  /**
+   * The whole state as of the last commit or a later one, for another thread, which reads it with openStateFiles. It
+   * counts as a snapshot, and is refused like one. Undefined if the store has no files.
+   */
+  files(staysHere?: boolean): Promise<StateFiles | undefined>;
+
+  /**
+   * Gives the room of deleted records back to the file system, except of those that an open snapshot still holds. Reads
+   * and writes go on meanwhile. Rejects while the disk is full, and when the backend is closed.
+   */
+  defragment(): Promise<void>;
+
+  /** Bytes on disk, with the deleted records that LevelDB has not dropped yet. As of some batches ago. */
+  sizeBytes(): number;
+  /**
+   * An estimate of how much of sizeBytes() defragmenting would give back. It may be less, because LevelDB drops some by
+   * itself.
+   */
+  reclaimableBytes(): number;
+  /**
+   * The estimated size of the records and the summary. A record that is not in the cache when it is deleted counts as
+   * an average one. Never more than sizeBytes(), because clients subtract the two to see what defragmenting would give
+   * back.
+   */
+  sizeInUseBytes(): number;
+
+  /** Writes what was committed and closes. What was not committed is dropped. */
+  close(): Promise<void>;
+}
+
+/** The KeyValue is in `bytes`, between `from` and `to`. */
+export type TakeRecord = (
+  main: number,
+  sub: number,
+  tombstone: boolean,
+  bytes: Bytes,
+  from: number,
+  to: number,
+) => void;
+
+/**
+ * Records as rows of etcd's bucket "key": key and value of each, end to end, and the lengths of both. Valid until this
+ * returns.
+ */
+export type TakeEtcdRows = (rows: Bytes, lengths: Uint32Array) => void;
+
+/**
+ * The state after entry `applied`: records, states, mark and summary. Reading it throws BackendDamagedError, or an
+ * error if it is closed.
+ */
+export interface StateSnapshot {
+  readonly applied: Applied;
+  readonly mark: StoreMark;
+  /** In order of (main, sub). */
+  records(): AsyncIterable<readonly ScannedRecord[]>;
+  /**
+   * Gives each record to `take`, in the same order, and pauses after some. Makes no objects of them where it can. Where
+   * it is faster, many go to `takeRows` together, if that is given.
+   */
+  eachRecord(take: TakeRecord, takeRows?: TakeEtcdRows): AsyncIterable<void>;
+  readonly recordCount: number;
+  /** At least as many bytes as all KeyValues have together, and hardly more. */
+  recordBytesMax(): Promise<number>;
+  items(kind: string): AsyncIterable<readonly Item[]>;
+  getState(name: string): Bytes | undefined;
+  /** In the format of snapshot-encoding.ts, each at most STATE_CHUNK_BYTES_MAX. They can be read once. */
+  readonly chunks: AsyncIterable<Bytes>;
+  /** Frees what it holds; the reading of the chunks ends with an error. Calling it again does nothing. */
+  close(): void;
+}
+
+/** A copy of LevelDB's files. Only `place` can be sent to another thread. */
+export interface StateFiles {
+  readonly place: StatePlace;
+  /** To be called when nobody reads them any more. Calling it again does nothing. */
+  close(): Promise<void>;
+}
+
+export interface StatePlace {
+  readonly path: string;
+  /** The files have the state after this entry or a later one. */
+  readonly appliedIndex: number;
+}
+
+export interface BackendOptions {
+  /**
+   * Called once, when a batch could not be written or a record is damaged. The member must stop; every later call
+   * fails.
+   */
+  readonly onFailure: (error: Error) => void;
+  /** Called when the disk has no room for a batch, and when the batch was written after all. */
+  readonly onSpaceChange?: (isFull: boolean) => void;
+  /** Told how long each batch took to write. */
+  readonly onCommit?: (seconds: number) => void;
+  /** Told how long each snapshot was open. */
+  readonly onSnapshot?: (seconds: number) => void;
+  /** Told how long the sync of each snapshot that was received took. */
+  readonly onStagedSync?: (seconds: number) => void;
+  /** How much the cache of encoded records may hold. */
+  readonly cacheBytes?: number;
+  readonly failpoints?: Failpoints | undefined;
+  /** For the time between batches, and between attempts to write to a full disk. */
+  readonly clock: Clock;
+  /**
+   * Commits are collected until this long after the last batch. 0: each is written at once. Default:
+   * BATCH_INTERVAL_MS.
+   */
+  readonly batchIntervalMs?: number;
+}
+
+/** The store on disk is not what was written. Nothing was changed; the member must not go on with it. */
+export class BackendDamagedError extends Error {
+  override readonly name = 'BackendDamagedError';
+  readonly path: string;
+  readonly reason: string;
+  readonly remedy: string;
+
+  constructor(path: string, reason: string, options: { remedy?: string; cause?: unknown } = {}) {
+    const remedy =
+      options.remedy ??
+      'Restore the data directory from a backup; or, in a cluster, remove the member, delete its data directory and add it again.';
+    super(`the store is damaged: ${path}: ${reason}. ${remedy}`, { cause: options.cause });
+    this.path = path;
+    this.reason = reason;
+    this.remedy = remedy;
+  }
+}
+
+/**
+ * A batch could not be written. Nothing is lost, because the log has the entries. If the disk was full, the table is
+ * reopened when there is room; every other error ends the backend.
+ */
+export class BackendFailedError extends Error {
+  override readonly name = 'BackendFailedError';
+  /** The disk is full, and nothing else is wrong. */
+  readonly isOutOfSpace: boolean;
+
+  constructor(cause: unknown) {
+    super(`the store cannot be written: ${messageOf(cause)}`, { cause });
+    this.isOutOfSpace = isOutOfSpace(cause);
+  }
+}
+
+/** The bytes received are not a snapshot, or not a whole one. None of them are kept. */
+export class SnapshotDamagedError extends Error {
+  override readonly name = 'SnapshotDamagedError';
+
+  constructor(reason: string) {
+    super(`the snapshot is damaged: ${reason}`);
+  }
+}
+
+/** Too many snapshots are open. Try again later. */
+export class SnapshotRefusedError extends Error {
+  override readonly name = 'SnapshotRefusedError';
+}
+
+/** The data directory cannot be used, but need not be damaged: it is in use, not writable, or of another format. */
+export class DataDirectoryError extends Error {
+  override readonly name = 'DataDirectoryError';
+  readonly path: string;
+
+  constructor(path: string, reason: string, options?: { cause?: unknown }) {
+    super(`the data directory cannot be used: ${path}: ${reason}`, options);
+    this.path = path;
+  }
+}

@@ -1,0 +1,390 @@
+/**
+ * LevelDB (classic-level) as an ordered table.
+ *
+ * LevelDB promises little: atomic batches, and order. It verifies no checksum when it reads. It skips damaged parts of
+ * its logs when it opens. It acknowledges writes that are only in the kernel's cache. So the layer above checks every
+ * value, level-log.ts checks the logs before LevelDB opens them, and this file knows how to make rows durable:
+ *
+ *     a batch with sync: true   syncs LevelDB's current log file. An older log file, whose rows have not been
+ *                               written to a table file yet, was never synced: its batches can still be lost.
+ *     compactRange              writes the table in memory out to a file, and syncs that and the manifest. Everything
+ *                               before it is durable, whatever becomes of the log files. Then it merges files downward,
+ *                               but leaves the lowest level as it is, with all deleted rows in it: see compact().
+ *
+ * After a failed write LevelDB's log may end in the middle of a record, and after a failure in the background LevelDB
+ * refuses all writes. So nothing is written until the database has been closed and reopened. Meanwhile reads are
+ * answered from a copy (level-copy.ts):
+ *
+ *     failed, still read      ->      closed, the copy is read      ->      reopened, the copy is removed
+ */
+
+import { existsSync } from 'node:fs';
+import { readdir, rm, stat, truncate } from 'node:fs/promises';
+import { ClassicLevel } from 'classic-level';
+import type { Bytes } from '../../base/index.ts';
+import { errorCode, isOutOfSpace } from '../disk/disk.ts';
+import { freeBytesBelow } from '../disk/node-disk.ts';
+import { BackendDamagedError, DataDirectoryError } from './backend.ts';
+import type { Level } from './level.ts';
+import { LevelBatch } from './level-batch.ts';
+import { copyLevel, linkTables } from './level-copy.ts';
+import { type LevelLogRest, restsOfLevelLogs } from './level-log.ts';
+import type { OrderedTable, Row, TableBatch, TableFiles, TableView } from './ordered-table.ts';
+
+/** Rows and bytes read in one step of a scan, which takes the main thread about a millisecond. */
+const SCAN_ROWS = 1000;
+const SCAN_BYTES = 1024 * 1024;
+/** LevelDB's own cache of blocks. Small: RecordCache stands before it. */
+const BLOCK_CACHE_BYTES = 8 * 1024 * 1024;
+/** How much is gathered in memory, and in one log file, before it becomes a table file. */
+const WRITE_BUFFER_BYTES = 8 * 1024 * 1024;
+/** Room for two such tables, and for what other programs write meanwhile. */
+const FLUSH_ROOM_BYTES: number = 4 * WRITE_BUFFER_BYTES;
+/** The size on disk is looked up again after so many bytes written. */
+const SIZE_STALE_BYTES = 4 * 1024 * 1024;
+/** How often the size is looked up when LevelDB turns a log into a table meanwhile. Then the last answer is taken. */
+const MEASUREMENTS_MAX = 3;
+const BEFORE_ALL_KEYS = '';
+/** Beyond all keys. */
+const AFTER_ALL_KEYS = '\u007f';
+/** Appended to a key, it makes the next key, which nobody uses. */
+const MARK = '!';
+const AFTER_ALL_MARKS: string = AFTER_ALL_KEYS + AFTER_ALL_KEYS;
+
+type LevelSnapshot = ReturnType<Level['snapshot']>;
+type LevelIterator = ReturnType<Level['iterator']>;
+
+export class LevelTable implements OrderedTable {
+  readonly path: string;
+  /** The database that is read. */
+  #level: Level;
+  /** Whether `#level` is the copy. */
+  #isCopy = false;
+  /** The last write that was asked for. Never rejects. */
+  #writing: Promise<unknown> = Promise.resolve();
+  /** The error of the first write that has failed since the database was opened. */
+  #failure: Error | undefined;
+  /** The size on disk when it was last measured, and how much had been written by then. */
+  #measuredBytes: number;
+  #measuredAt = 0;
+  #writtenBytes = 0;
+  #isMeasuring = false;
+  /** How often the files have been linked. */
+  #linked = 0;
+
+  private constructor(path: string, level: Level, sizeBytes: number) {
+    this.path = path;
+    this.#level = level;
+    this.#measuredBytes = sizeBytes;
+  }
+
+  /**
+   * Opens or makes the database in a directory. `cut` is told what was cut off LevelDB's logs (level-log.ts). Rejects
+   * with DataDirectoryError or BackendDamagedError.
+   */
+  static async open(path: string, cut?: (rest: LevelLogRest) => void): Promise<LevelTable> {
+    await checkCopyFree(path);
+    const level = await openLevel(path, cut).catch(async (error: unknown) => {
+      if (!isOutOfSpace(error)) throw error;
+      // The copy that a crash has left may take the room. Nobody reads it, because LevelDB had the lock.
+      await removeCopy(path);
+      return await openLevel(path, cut);
+    });
+    await checkCopyFree(path).catch(async (error: unknown) => {
+      await level.close();
+      throw error;
+    });
+    await removeCopy(path);
+    return new LevelTable(path, level, await levelBytes(path, level));
+  }
+
+  get(key: string): Bytes | undefined {
+    return this.#get(key);
+  }
+
+  #get(key: string, snapshot?: LevelSnapshot): Bytes | undefined {
+    try {
+      // Options, even empty ones, are copied for each call.
+      return snapshot === undefined ? this.#level.getSync(key) : this.#level.getSync(key, { snapshot });
+    } catch (error) {
+      if (isCorruption(error)) throw new BackendDamagedError(this.path, errorText(error), { cause: error });
+      throw error;
+    }
+  }
+
+  batch(): TableBatch {
+    return new LevelBatch({
+      level: () => (this.#failure === undefined ? this.#level : undefined),
+      write: async (batch) => {
+        await this.#write(() => batch.write());
+        this.#wrote(batch.bytes);
+      },
+    });
+  }
+
+  scan(from: string, to: string): AsyncIterable<readonly Row[]> {
+    return this.#scan(from, to, {}, new Set());
+  }
+
+  view(): TableView {
+    const snapshot = this.#level.snapshot();
+    const iterators = new Set<LevelIterator>();
+    return {
+      get: (key) => this.#get(key, snapshot),
+      scan: (from, to) => this.#scan(from, to, { snapshot }, iterators),
+      close: async () => {
+        // LevelDB keeps a snapshot for as long as an iterator reads it.
+        for (const iterator of iterators) await iterator.close();
+        await snapshot.close();
+      },
+    };
+  }
+
+  /** The iterator is in `iterators` while it reads. */
+  async *#scan(
+    from: string,
+    to: string,
+    options: { readonly snapshot?: LevelSnapshot },
+    iterators: Set<LevelIterator>,
+  ): AsyncIterable<readonly Row[]> {
+    const iterator = this.#level.iterator({ gte: from, lt: to, highWaterMarkBytes: SCAN_BYTES, ...options });
+    iterators.add(iterator);
+    try {
+      // One step ahead: LevelDB reads in another thread while these rows are being looked at.
+      let next = iterator.nextv(SCAN_ROWS);
+      for (;;) {
+        const rows = await next;
+        if (rows.length === 0) return;
+        next = iterator.nextv(SCAN_ROWS);
+        // Awaited in the next round, or by close() if there is none.
+        next.catch(() => undefined);
+        yield rows;
+      }
+    } catch (error) {
+      if (isCorruption(error)) throw new BackendDamagedError(this.path, errorText(error), { cause: error });
+      throw error;
+    } finally {
+      iterators.delete(iterator);
+      await iterator.close();
+    }
+  }
+
+  readonly files = async (): Promise<TableFiles> => {
+    if (this.#failure !== undefined) throw this.#failure;
+    // If what is in memory could not be written out, LevelDB would refuse all writes.
+    if ((await freeBytesBelow(this.path)) < FLUSH_ROOM_BYTES)
+      throw new Error(`the disk below ${this.path} is almost full`);
+    await this.#level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS);
+    const path = `${copyPath(this.path)}/files-${++this.#linked}`;
+    const remove = (): Promise<void> => rm(path, { recursive: true, force: true });
+    try {
+      await linkTables(this.path, path);
+    } catch (error) {
+      await Promise.allSettled([remove()]);
+      throw error;
+    }
+    return { path, remove };
+  };
+
+  async flush(): Promise<void> {
+    // There is no key in this range, so LevelDB only writes out what is in memory.
+    await this.#level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS);
+    // compactRange reports no errors. The next write does: LevelDB refuses all writes after a failure in the
+    // background.
+    await this.#write(() => this.#level.del(AFTER_ALL_KEYS, { sync: true }));
+    await this.#measure();
+  }
+
+  /**
+   * Only a merge drops deleted rows, and LevelDB merges a file only with files of the next level that it overlaps. So
+   * files of the lowest level are left alone unless something above overlaps them. That is what the two deletions are
+   * for, of keys that do not exist: the file that holds them spans the whole range. What is in memory is written out
+   * before, else it would be in that same file.
+   */
+  async compact(from: string, to: string): Promise<void> {
+    // The database is about to be reopened.
+    if (this.#failure !== undefined) throw this.#failure;
+    await this.#level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS);
+    await this.#write(() => this.#level.batch().del(`${from}${MARK}`).del(`${to}${MARK}`).write());
+    await this.#level.compactRange(from, `${to}${MARK}${MARK}`);
+    await this.#measure();
+  }
+
+  async reopen(): Promise<void> {
+    if (!this.#isCopy) {
+      await this.#writing;
+      const copy = await copyLevel(this.path, copyPath(this.path), openLevel);
+      const failed = this.#level;
+      this.#level = copy;
+      this.#isCopy = true;
+      await failed.close();
+    }
+    const level = await openLevel(this.path);
+    const copy = this.#level;
+    this.#level = level;
+    this.#isCopy = false;
+    this.#failure = undefined;
+    await copy.close();
+    await removeCopy(this.path);
+  }
+
+  sizeBytes(): number {
+    return this.#measuredBytes + this.#writtenBytes - this.#measuredAt;
+  }
+
+  async close(): Promise<void> {
+    await this.#level.close();
+    if (this.#isCopy) await removeCopy(this.path);
+  }
+
+  /** Writes go one at a time. After one has failed, none does. */
+  async #write(write: () => Promise<void>): Promise<void> {
+    const writing = this.#writeAfter(this.#writing, write);
+    this.#writing = Promise.allSettled([writing]);
+    await writing;
+  }
+
+  async #writeAfter(before: Promise<unknown>, write: () => Promise<void>): Promise<void> {
+    await before;
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      await write();
+    } catch (error) {
+      this.#failure = error as Error;
+      throw error;
+    }
+  }
+
+  #wrote(bytes: number): void {
+    this.#writtenBytes += bytes;
+    if (this.#writtenBytes - this.#measuredAt < SIZE_STALE_BYTES || this.#isMeasuring) return;
+    this.#isMeasuring = true;
+    void this.#measure().finally(() => {
+      this.#isMeasuring = false;
+    });
+  }
+
+  /** Never rejects. If the database is closed or reopened meanwhile, the last known size stays. */
+  async #measure(): Promise<void> {
+    const written = this.#writtenBytes;
+    const bytes = await levelBytes(this.path, this.#level).catch(() => undefined);
+    if (bytes === undefined || this.#isCopy) return;
+    this.#measuredBytes = bytes;
+    this.#measuredAt = written;
+  }
+}
+
+/** Rejects with DataDirectoryError or BackendDamagedError. */
+async function openLevel(path: string, cut?: (rest: LevelLogRest) => void): Promise<Level> {
+  const rests = await restsOfLevelLogs(path);
+  if (rests.length > 0) await checkFree(path);
+  for (const rest of rests) {
+    await truncate(rest.file, rest.offset);
+    cut?.(rest);
+  }
+  const level: Level = new ClassicLevel<string, Uint8Array>(path, {
+    keyEncoding: 'utf8',
+    valueEncoding: 'view',
+    compression: true,
+    cacheSize: BLOCK_CACHE_BYTES,
+    writeBufferSize: WRITE_BUFFER_BYTES,
+  });
+  try {
+    await level.open();
+  } catch (error) {
+    throw openError(path, error);
+  }
+  return level;
+}
+
+/** Rejects with DataDirectoryError if another process has the database open, or the one in `locked`. */
+async function checkFree(path: string, locked: string = path): Promise<void> {
+  try {
+    // LevelDB looks at the lock first, and then refuses because of one of these.
+    await new ClassicLevel(locked).open({ createIfMissing: false, errorIfExists: true });
+  } catch (error) {
+    if (errorCode(causeOf(error)) === 'LEVEL_LOCKED') throw openError(path, error);
+  }
+}
+
+/**
+ * Rejects with DataDirectoryError if another process has the copy open. While that one reopens the database, it has no
+ * lock on it for a moment.
+ */
+async function checkCopyFree(path: string): Promise<void> {
+  if (existsSync(`${copyPath(path)}/LOCK`)) await checkFree(path, copyPath(path));
+}
+
+/**
+ * The copy, and links to files that other threads read, are in the table's directory. LevelDB leaves files alone that
+ * are not named like its own.
+ */
+function copyPath(path: string): string {
+  return `${path}/reading`;
+}
+
+async function removeCopy(path: string): Promise<void> {
+  await rm(copyPath(path), { recursive: true, force: true });
+}
+
+/**
+ * Bytes of the files that hold the rows. The directory may hold twice as much: files that are being written, and files
+ * that were merged into others and not deleted yet. LevelDB knows the size of the tables in use. Its logs are added,
+ * for they hold the rows that are in memory.
+ */
+async function levelBytes(path: string, level: Level): Promise<number> {
+  for (let measurement = 1; ; measurement++) {
+    const before = await logSizes(path);
+    const tables = await level.approximateSize(BEFORE_ALL_KEYS, AFTER_ALL_MARKS);
+    const after = await logSizes(path);
+    // The rows of a log that is gone are in a table by now, and may have been counted twice.
+    const isSettled = [...before.keys()].every((name) => after.has(name));
+    if (isSettled || measurement === MEASUREMENTS_MAX) return tables + sum(after.values());
+  }
+}
+
+async function logSizes(path: string): Promise<ReadonlyMap<string, number>> {
+  const sizes = new Map<string, number>();
+  for (const name of await readdir(path)) {
+    if (!name.endsWith('.log')) continue;
+    try {
+      sizes.set(name, (await stat(`${path}/${name}`)).size);
+    } catch (error) {
+      if (errorCode(error) !== 'ENOENT') throw error;
+    }
+  }
+  return sizes;
+}
+
+function sum(numbers: Iterable<number>): number {
+  let total = 0;
+  for (const number of numbers) total += number;
+  return total;
+}
+
+/** LevelDB's own error is the cause of classic-level's. */
+function causeOf(error: unknown): unknown {
+  return error instanceof Error && error.cause !== undefined ? error.cause : error;
+}
+
+function errorText(error: unknown): string {
+  const cause = causeOf(error);
+  return cause instanceof Error ? cause.message : String(cause);
+}
+
+function isCorruption(error: unknown): boolean {
+  return errorCode(error) === 'LEVEL_CORRUPTION' || errorCode(causeOf(error)) === 'LEVEL_CORRUPTION';
+}
+
+function openError(path: string, error: unknown): Error {
+  const cause = causeOf(error);
+  if (errorCode(cause) === 'LEVEL_LOCKED') {
+    return new DataDirectoryError(path, 'it is in use by another process', { cause });
+  }
+  // LevelDB reports an I/O error both for a missing file and for one that may not be opened.
+  const text = errorText(error);
+  if (isCorruption(error) || /no such file|does not exist|not a regular file/i.test(text)) {
+    return new BackendDamagedError(path, text, { cause });
+  }
+  return new DataDirectoryError(path, `it cannot be opened for reading and writing: ${text}`, { cause });
+}

@@ -1,0 +1,41 @@
+/** LevelDB's tables in the file system: each in a directory of its own. */
+
+import { readdir, rm } from 'node:fs/promises';
+import { LevelFileThreads } from '../level-file-threads.ts';
+import { LevelLoader } from '../level-loader.ts';
+import { LevelTable } from './level-database.ts';
+import type { LevelLogRest } from './level-log.ts';
+import type { OrderedTable, TableLoader, Tables } from './ordered-table.ts';
+
+export class LevelTables implements Tables {
+  readonly #cut: ((rest: LevelLogRest) => void) | undefined;
+
+  /** `cut` is told what was cut off LevelDB's logs (level-log.ts). */
+  constructor(cut?: (rest: LevelLogRest) => void) {
+    this.#cut = cut;
+  }
+
+  async list(directory: string): Promise<readonly string[]> {
+    const entries = await readdir(directory, { withFileTypes: true });
+    return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
+  }
+
+  open(path: string): Promise<OrderedTable> {
+    return LevelTable.open(path, this.#cut);
+  }
+
+  async load(path: string, fill: (rows: TableLoader) => Promise<void>): Promise<void> {
+    const threads = new LevelFileThreads();
+    try {
+      const loader = new LevelLoader(path, (job) => threads.write(job));
+      await fill(loader);
+      await loader.end();
+    } finally {
+      await threads.close();
+    }
+  }
+
+  remove(path: string): Promise<void> {
+    return rm(path, { recursive: true, force: true });
+  }
+}
