@@ -1,5 +1,5 @@
 /**
- * Checks that every acknowledged write is in the log at its revision, and that no refused write is. A write with an
+ * Checks that every acknowledged write is in the log at its revision, and that no rejected write is. A write with an
  * unknown outcome may be there or not, but not twice and not in part.
  */
 
@@ -27,7 +27,7 @@ export function checkWrites(
 ): Check {
   const findings = new Findings();
   const places = placesOf(log);
-  const fates = new Map<string, Write>();
+  const tracker = new Map<string, Write>();
   const deletes = new Map<string, { made: number; perhaps: number }>();
   for (const { keys } of leases) for (const key of keys) deletes.set(key, { made: 0, perhaps: 1 });
   let count = 0;
@@ -36,7 +36,7 @@ export function checkWrites(
     count++;
     if (tookEffect(operation)) checkThere(operation, log, findings);
     if (operation.kind !== 'delete') {
-      fates.set(operation.value, operation);
+      tracker.set(operation.value, operation);
       continue;
     }
     const tally = deletes.get(operation.key) ?? { made: 0, perhaps: 0 };
@@ -44,7 +44,7 @@ export function checkWrites(
     if (operation.outcome === 'unknown') tally.perhaps++;
     deletes.set(operation.key, tally);
   }
-  for (const [value, at] of places) checkFate(value, at, fates.get(value), findings);
+  for (const [value, at] of places) checkFate(value, at, tracker.get(value), findings);
   checkDeletes(log, deletes, findings);
   return check('no acknowledged write is lost, no refused one is there', count, findings);
 }

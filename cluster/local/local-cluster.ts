@@ -181,7 +181,7 @@ export class LocalCluster {
   }
 
   /**
-   * Starts a stopped member with an empty disk and this cluster state. The others must refuse it: see untilTurnedAway.
+   * Starts a stopped member with an empty disk and this cluster state. The others must reject it: see untilTurnedAway.
    */
   async startEmptied(name: string, state: Joining['state']): Promise<void> {
     const member = this.member(name);
@@ -239,7 +239,7 @@ export class LocalCluster {
     return this.#links.describe();
   }
 
-  /** Adds a member, a voter by default, and starts it. Resolves to its name. Rejects with the server's refusal. */
+  /** Adds a member, a voter by default, and starts it. Resolves to its name. Rejects with the server's rejection. */
   async add({ isLearner = false }: { readonly isLearner?: boolean } = {}): Promise<string> {
     const number = Array.from({ length: MEMBERS_MAX }, (_, i) => i + 1).find((free) => !this.#members.has(free));
     if (number === undefined) throw new Error(`a local cluster has ${MEMBERS_MAX} members at most`);
@@ -272,7 +272,7 @@ export class LocalCluster {
   }
 
   /**
-   * Makes a learner a voter, unless it is one. Rejects with the server's refusal, for instance because it has not
+   * Makes a learner a voter, unless it is one. Rejects with the server's rejection, for instance because it has not
    * caught up.
    */
   async promote(name: string): Promise<void> {
@@ -284,7 +284,7 @@ export class LocalCluster {
     });
   }
 
-  /** Removes a member from the cluster, ends it, and deletes its data. Rejects with the server's refusal. */
+  /** Removes a member from the cluster, ends it, and deletes its data. Rejects with the server's rejection. */
   async remove(name: string): Promise<void> {
     const member = this.member(name);
     await this.#change(async (client) => {

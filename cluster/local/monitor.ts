@@ -18,7 +18,7 @@ import { isListening } from '../process/index.ts';
 import { clientEndpointOf } from './layout.ts';
 import type { Member } from './member.ts';
 
-/** `guarded`: the member refuses the question, because auth is on and no credentials were given. */
+/** `guarded`: the member rejects the question, because auth is on and no credentials were given. */
 export type Role =
   | 'leader'
   | 'follower'
@@ -59,7 +59,7 @@ export interface ClusterView {
 
 const ANSWER_WITHIN_MS = 700;
 
-const REFUSALS: ReadonlySet<string | undefined> = new Set(['userEmpty', 'authFailed']);
+const REJECTIONS: ReadonlySet<string | undefined> = new Set(['userEmpty', 'authFailed']);
 
 export class Monitor {
   readonly #tls: ClientTls | undefined;
@@ -116,7 +116,7 @@ export class Monitor {
     }
     return client
       .status()
-      .catch((error: unknown) => (error instanceof ClientError && REFUSALS.has(error.code) ? 'refused' : undefined));
+      .catch((error: unknown) => (error instanceof ClientError && REJECTIONS.has(error.code) ? 'refused' : undefined));
   }
 }
 

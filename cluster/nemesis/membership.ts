@@ -1,5 +1,5 @@
 /**
- * Membership changes as a fault: a learner joins, becomes a voter after a while, and is removed. The cluster may refuse
+ * Membership changes as a fault: a learner joins, becomes a voter after a while, and is removed. The cluster may reject
  * a step (no leader, a member that is not connected yet, a learner that lags); then the step is repeated.
  *
  *     n1 n2 n3 -> n1 n2 n3 (n4) -> n1 n2 n3 n4 -> n1 n2 n3
@@ -17,10 +17,10 @@ const AGAIN_MS = 500;
 /** Resolves to what was done, in words. */
 export async function join(cluster: Cluster): Promise<string> {
   let name = '';
-  const refusal = await persistently(async () => {
+  const rejection = await persistently(async () => {
     name = await cluster.add({ isLearner: true });
   });
-  return refusal === undefined ? `${name} joins as a learner` : `no learner may join: ${refusal}`;
+  return rejection === undefined ? `${name} joins as a learner` : `no learner may join: ${rejection}`;
 }
 
 /**
@@ -33,8 +33,8 @@ export async function leave(
   note: (text: string) => void,
 ): Promise<void> {
   for (const { name } of cluster.members.filter((member) => !firstMembers.includes(member.name))) {
-    const refusal = await persistently(() => cluster.promote(name));
-    note(refusal === undefined ? `${name} has a vote` : `${name} gets no vote: ${refusal}`);
+    const rejection = await persistently(() => cluster.promote(name));
+    note(rejection === undefined ? `${name} has a vote` : `${name} gets no vote: ${rejection}`);
     const stays = await persistently(() => cluster.remove(name));
     if (stays !== undefined) throw new Error(`${name} cannot be removed: ${stays}`);
     note(`${name} is removed`);
@@ -43,20 +43,20 @@ export async function leave(
 
 /**
  * Removes a member that cannot come back, and adds a new one. Resolves to the new name. Rejects if either step is
- * refused.
+ * rejected.
  */
 export async function replace(cluster: Pick<Cluster, 'add' | 'remove'>, name: string): Promise<string> {
   let replacement = '';
-  const refusal =
+  const rejection =
     (await persistently(() => cluster.remove(name))) ??
     (await persistently(async () => {
       replacement = await cluster.add();
     }));
-  if (refusal !== undefined) throw new Error(`${name} cannot be replaced: ${refusal}`);
+  if (rejection !== undefined) throw new Error(`${name} cannot be replaced: ${rejection}`);
   return replacement;
 }
 
-/** Repeats the work. Resolves to the last refusal if it never succeeds. */
+/** Repeats the work. Resolves to the last rejection if it never succeeds. */
 async function persistently(work: () => Promise<void>): Promise<string | undefined> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -138,7 +138,7 @@ export class ServerProcess {
   }
 }
 
-/** A server with auth on refuses this question, but it does answer. */
+/** A server with auth on rejects this question, but it does answer. */
 function isOurRefusal(error: unknown): boolean {
   return error instanceof ClientError && (error.code === 'userEmpty' || error.code === 'permissionDenied');
 }

@@ -107,7 +107,7 @@ export class Workload {
     this.#working.catch(() => this.#stop.abort());
   }
 
-  /** Requests a compaction that leaves `behind` revisions, if there are more. Resolves also if it is refused. */
+  /** Requests a compaction that leaves `behind` revisions, if there are more. Resolves also if it is rejected. */
   async compact(behind: number): Promise<void> {
     const revision = this.log.last - behind;
     if (revision <= this.#compactedThrough) return;

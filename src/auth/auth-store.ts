@@ -1,6 +1,6 @@
 /**
  * The auth store: users, their roles, the permissions of roles, and whether auth is on. Only log entries change it, so
- * it is the same on every member, and so is every refusal.
+ * it is the same on every member, and so is every rejection.
  *
  *     user alice -- roles: reader, ops        role reader -- read [a, f), read [k]
  *                                             role ops    -- readwrite [m, infinity)

@@ -8,7 +8,7 @@ export interface Caller {
   readonly username: string;
   /**
    * The auth store's revision when the caller was identified; 0 without a user. A request with an older revision is
-   * refused.
+   * rejected.
    */
   readonly authRevision: number;
 }

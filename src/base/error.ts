@@ -202,7 +202,7 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
   noDowngrade: definite(Status.failedPrecondition, 'watchraft has no older version that could read its data'),
 };
 
-/** A request that was refused or failed, by its code in the table. */
+/** A request that was rejected or failed, by its code in the table. */
 export class RequestError extends Error {
   override readonly name = 'RequestError';
   readonly code: ErrorCode;

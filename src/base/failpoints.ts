@@ -61,14 +61,14 @@ export const FAILPOINTS = [
 export type FailpointName = (typeof FAILPOINTS)[number];
 
 /** The text of `return("text")`, if the step is to fail. Most moments have no step that could fail, and ignore it. */
-export type ToldToFail = string | undefined;
+export type InjectedFailure = string | undefined;
 
 export interface Failpoints {
   /** Passes a moment at which the code cannot wait. */
-  hit(name: FailpointName): ToldToFail;
+  hit(name: FailpointName): InjectedFailure;
   /**
    * Passes a moment at which the code can wait: at once if it returns undefined, else when the promise resolves. Never
    * rejects.
    */
-  reach(name: FailpointName): PromiseLike<ToldToFail> | undefined;
+  reach(name: FailpointName): PromiseLike<InjectedFailure> | undefined;
 }

@@ -5,7 +5,7 @@
  *     member.cjs.v24.16.0-x64      CRC-32 of source and bytecode, then the bytecode of all functions
  *
  * Node's own compile cache has only a file's top level, so each function would still be compiled at its first call.
- * V8 refuses bytecode that was made with other flags, but notices neither damage nor a changed source of the same
+ * V8 rejects bytecode that was made with other flags, but notices neither damage nor a changed source of the same
  * length. The CRC does. In all these cases the source is compiled as usual.
  */
 

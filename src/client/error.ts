@@ -19,7 +19,7 @@ const STATUS_NAMES: ReadonlyMap<Status, StatusName> = new Map(
 );
 
 /**
- * The messages of grpc-js for a call that no server has processed: there was no connection, or the server refused the
+ * The messages of grpc-js for a call that no server has processed: there was no connection, or the server rejected the
  * stream (REFUSED_STREAM), or it left the stream out of those that it still answers (GOAWAY). When the deadline ends a
  * call that had a connection, the message names it as remote_addr. 'No login' is the client's own.
  */

@@ -31,9 +31,9 @@ export interface BoltSource {
   glance?(at: number, length: number): DataView;
 }
 
-/** The file is damaged. The message says how. */
-export class BoltDamagedError extends Error {
-  override readonly name = 'BoltDamagedError';
+/** The file is corrupt. The message says how. */
+export class BoltCorruptError extends Error {
+  override readonly name = 'BoltCorruptError';
 }
 
 export type BoltRow = readonly [key: Bytes, value: Bytes];
@@ -45,13 +45,13 @@ type TakeBoltRow = (bytes: Bytes, key: number, value: number, end: number) => vo
 const HEIGHT_MAX = 32;
 
 /** A part of the file. */
-export interface BoltPlace {
+export interface BoltPosition {
   readonly at: number;
   readonly length: number;
 }
 
 /** A page with those that it continues in; or, if a bucket is small, a leaf within the page that names the bucket. */
-interface Page extends BoltPlace {
+interface Page extends BoltPosition {
   readonly head: PageHead;
   /** For error messages. */
   readonly name: string;
@@ -63,11 +63,11 @@ interface Content {
   readonly view: DataView;
 }
 
-interface Bucket extends BoltPlace {
+interface Bucket extends BoltPosition {
   readonly bytes: Bytes;
 }
 
-/** Whether a file that begins with `bytes` is a bbolt file, damaged or not. */
+/** Whether a file that begins with `bytes` is a bbolt file, corrupt or not. */
 export function isBolt(bytes: Bytes): boolean {
   return looksLikeMeta(bytes);
 }
@@ -82,16 +82,16 @@ export class BoltReader {
   readonly #seen: Uint8Array;
   readonly #buckets = new Map<string, Bucket>();
 
-  /** Throws BoltDamagedError. */
+  /** Throws BoltCorruptError. */
   constructor(source: BoltSource) {
     this.#source = source;
     const meta = newestMeta(source);
-    if (meta === undefined) throw new BoltDamagedError('neither of its two first pages is as it was written');
+    if (meta === undefined) throw new BoltCorruptError('neither of its two first pages is as it was written');
     this.#meta = meta;
     this.pageBytes = meta.pageBytes;
     this.usedBytes = meta.highWater * meta.pageBytes;
     if (this.usedBytes > source.bytes) {
-      throw new BoltDamagedError(`it is cut: ${source.bytes} bytes are there of ${this.usedBytes}`);
+      throw new BoltCorruptError(`it is cut: ${source.bytes} bytes are there of ${this.usedBytes}`);
     }
     this.#seen = new Uint8Array(Math.ceil(meta.highWater / 8));
     const order = new KeyOrder();
@@ -116,7 +116,7 @@ export class BoltReader {
     return [...this.#buckets.keys()];
   }
 
-  /** The rows of a bucket, none if it does not exist. Can be read once. Throws BoltDamagedError. */
+  /** The rows of a bucket, none if it does not exist. Can be read once. Throws BoltCorruptError. */
   *rows(bucket: string): Iterable<BoltRow> {
     let rows: BoltRow[] = [];
     const take: TakeBoltRow = (bytes, key, value, end) => {
@@ -134,10 +134,10 @@ export class BoltReader {
   leaves(name: string): Iterable<Page> {
     const bucket = this.#buckets.get(name);
     if (bucket === undefined) return [];
-    if (bucket.length < BUCKET_HEAD_BYTES) throw new BoltDamagedError(`bucket "${name}" has no beginning`);
+    if (bucket.length < BUCKET_HEAD_BYTES) throw new BoltCorruptError(`bucket "${name}" has no beginning`);
     const root = readUint64(viewOf(bucket.bytes), 0);
     if (root !== 0) return this.#leavesBelow(this.#page(root));
-    if (bucket.length < BUCKET_HEAD_BYTES + PAGE_HEAD_BYTES) throw new BoltDamagedError(`bucket "${name}" is cut`);
+    if (bucket.length < BUCKET_HEAD_BYTES + PAGE_HEAD_BYTES) throw new BoltCorruptError(`bucket "${name}" is cut`);
     const head = readPageHead(viewOf(bucket.bytes), BUCKET_HEAD_BYTES);
     const [at, length] = [bucket.at + BUCKET_HEAD_BYTES, bucket.length - BUCKET_HEAD_BYTES];
     return [{ at, length, head, name: `bucket "${name}"` }];
@@ -146,8 +146,8 @@ export class BoltReader {
   *#leavesBelow(page: Page, depth = 0): Iterable<Page> {
     const { head, name } = page;
     if (head.kind === KIND_LEAF) yield page;
-    else if (head.kind !== KIND_BRANCH) throw new BoltDamagedError(`${name} holds no rows`);
-    else if (depth === HEIGHT_MAX) throw new BoltDamagedError(`${name} lies too deep`);
+    else if (head.kind !== KIND_BRANCH) throw new BoltCorruptError(`${name} holds no rows`);
+    else if (depth === HEIGHT_MAX) throw new BoltCorruptError(`${name} lies too deep`);
     else for (const number of this.#childrenOf(page)) yield* this.#leavesBelow(this.#page(number), depth + 1);
   }
 
@@ -162,15 +162,15 @@ export class BoltReader {
   #page(number: number): Page {
     const { highWater } = this.#meta;
     const name = `page ${number}`;
-    if (number < 2 || number >= highWater) throw new BoltDamagedError(`${name} is not one of its ${highWater} pages`);
+    if (number < 2 || number >= highWater) throw new BoltCorruptError(`${name} is not one of its ${highWater} pages`);
     const at = number * this.pageBytes;
     const head = readPageHead(this.#glance(at), 0);
     const { overflow, number: own } = head;
-    if (own !== number) throw new BoltDamagedError(`${name} is not as it was written`);
-    if (number + overflow >= highWater) throw new BoltDamagedError(`${name} goes on behind the end`);
+    if (own !== number) throw new BoltCorruptError(`${name} is not as it was written`);
+    if (number + overflow >= highWater) throw new BoltCorruptError(`${name} goes on behind the end`);
     for (let part = number; part <= number + overflow; part++) {
       const bit = 1 << (part % 8);
-      if (((this.#seen[part >>> 3] as number) & bit) !== 0) throw new BoltDamagedError(`page ${part} is used twice`);
+      if (((this.#seen[part >>> 3] as number) & bit) !== 0) throw new BoltCorruptError(`page ${part} is used twice`);
       this.#seen[part >>> 3] = (this.#seen[part >>> 3] as number) | bit;
     }
     return { at, length: (1 + overflow) * this.pageBytes, head, name };
@@ -183,7 +183,7 @@ export class BoltReader {
 
   #contentOf({ at, length, head, name }: Page): Content {
     const bytes = this.#source.read(at, length);
-    if (PAGE_HEAD_BYTES + head.count * ELEMENT_BYTES > length) throw new BoltDamagedError(`${name} is too full`);
+    if (PAGE_HEAD_BYTES + head.count * ELEMENT_BYTES > length) throw new BoltCorruptError(`${name} is too full`);
     return { bytes, view: viewOf(bytes) };
   }
 
@@ -196,9 +196,9 @@ export class BoltReader {
       const key = element + view.getUint32(element + 4, true);
       const value = key + view.getUint32(element + 8, true);
       const end = value + view.getUint32(element + 12, true);
-      if (end > bytes.length) throw new BoltDamagedError(`a row of ${name} goes on behind its end`);
-      if (view.getUint32(element, true) !== flags) throw new BoltDamagedError(`a row of ${name} is of another kind`);
-      if (!order.isNext(bytes, key, value)) throw new BoltDamagedError(`a key of ${name} is out of order`);
+      if (end > bytes.length) throw new BoltCorruptError(`a row of ${name} goes on behind its end`);
+      if (view.getUint32(element, true) !== flags) throw new BoltCorruptError(`a row of ${name} is of another kind`);
+      if (!order.isNext(bytes, key, value)) throw new BoltCorruptError(`a key of ${name} is out of order`);
       take(bytes, key, value, end);
     }
   }

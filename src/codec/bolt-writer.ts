@@ -28,7 +28,7 @@ import {
 } from './bolt-page.ts';
 
 /** Pages are returned in pieces of this size, or of one larger leaf. */
-const PIECE_BYTES: number = 256 * PAGE_BYTES;
+const CHUNK_BYTES: number = 256 * PAGE_BYTES;
 /** A leaf ends with the row that makes it this long. Most often four of them fill a piece then. */
 const LEAF_BYTES: number = 60 * PAGE_BYTES;
 
@@ -55,7 +55,7 @@ interface Bucket {
 }
 
 export class BoltWriter {
-  #piece: Bytes = new Uint8Array(PIECE_BYTES);
+  #piece: Bytes = new Uint8Array(CHUNK_BYTES);
   #view: DataView = new DataView(this.#piece.buffer);
   #used = 0;
   #pieces: Bytes[] = [];
@@ -160,8 +160,8 @@ export class BoltWriter {
   *#lastPages(root: number): Iterable<Bytes> {
     this.#endPiece(0);
     yield* this.finished();
-    for (let free = root - this.#nextPage; free > 0; free -= PIECE_BYTES / PAGE_BYTES) {
-      yield new Uint8Array(Math.min(PIECE_BYTES, free * PAGE_BYTES));
+    for (let free = root - this.#nextPage; free > 0; free -= CHUNK_BYTES / PAGE_BYTES) {
+      yield new Uint8Array(Math.min(CHUNK_BYTES, free * PAGE_BYTES));
     }
     this.#nextPage = root;
     const entries = this.#buckets.toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -298,7 +298,7 @@ export class BoltWriter {
 
   #endPiece(bytesNext: number): void {
     if (this.#used > 0) this.#pieces.push(this.#piece.subarray(0, this.#used));
-    const length = Math.max(PIECE_BYTES, bytesNext);
+    const length = Math.max(CHUNK_BYTES, bytesNext);
     const spare = this.#spare.pop();
     this.#piece = spare?.length === length ? spare : new Uint8Array(length);
     this.#view = new DataView(this.#piece.buffer);

@@ -17,7 +17,7 @@ export interface EtcdSummary {
   readonly version: string;
 }
 
-/** Reads and checks the whole file. Throws BoltDamagedError. */
+/** Reads and checks the whole file. Throws BoltCorruptError. */
 export function summarizeEtcd(file: BoltReader): EtcdSummary {
   // Read first, although it is the last bucket: it has the compacted revision.
   const meta = [...file.rows('meta')];

@@ -6,7 +6,14 @@
 export * from './alarm-request.ts';
 export * from './auth-request.ts';
 export { KEY_BYTES_MAX as BOLT_KEY_BYTES_MAX } from './bolt-page.ts';
-export { BoltDamagedError, type BoltPlace, BoltReader, type BoltRow, type BoltSource, isBolt } from './bolt-reader.ts';
+export {
+  BoltCorruptError,
+  type BoltPosition,
+  BoltReader,
+  type BoltRow,
+  type BoltSource,
+  isBolt,
+} from './bolt-reader.ts';
 export { BoltWriter } from './bolt-writer.ts';
 export * from './chunk-pool.ts';
 export * from './configuration.ts';

@@ -6,7 +6,7 @@
  *
  * Unknown enum numbers:
  *
- *     sort order or target   RequestError invalidSortOption, as in etcd 3.7; an empty key is refused first
+ *     sort order or target   RequestError invalidSortOption, as in etcd 3.7; an empty key is rejected first
  *     result of a compare    true for every key with something to compare: etcd looks for a reason to fail
  *     target of a compare    compares 0 with 0
  */
@@ -29,7 +29,7 @@ import { joined, ProtoWriter } from './proto-writer.ts';
 
 /**
  * The deepest nesting of transactions. Each level costs an operation of its parent's budget (max-txn-ops, 128), so
- * deeper ones would be refused anyway. This limit protects the stack.
+ * deeper ones would be rejected anyway. This limit protects the stack.
  */
 export const NESTED_TXNS_MAX = 1000;
 

@@ -25,7 +25,7 @@ export interface MemberReport {
   readonly watchers: number;
   readonly slowWatchers: number;
   /**
-   * Watch responses by the time from apply to socket (WATCH_DELAY_BOUNDS_MS). The last number counts those beyond all
+   * Watch responses by the time from apply to socket (WATCH_LATENCY_BOUNDS_MS). The last number counts those beyond all
    * bounds.
    */
   readonly delays: readonly number[];

@@ -1,11 +1,11 @@
 /**
- * Questions between members and their answers: PeerQuestion and PeerAnswer of proto/peer.proto.
+ * Questions between members and their answers: PeerRequest and PeerResponse of proto/peer.proto.
  *
  *     renew 7, 8, 9            ->  7: 60 s   8: 0, gone   9: 10 s       to the leader: only it has the time of leases
  *     time of 7, with keys     ->  21 s of 60, a b                      to the leader
  *     report                   ->  revision 1742, 3 MB, 12 watchers     to any member
  *     hash at 1742             ->  being computed; later: 77c0de01      to any member
- *     any of them              ->  refused: not the leader, or an older version that does not know the question
+ *     any of them              ->  rejected: not the leader, or an older version that does not know the question
  */
 
 import { type Bytes, bytesOf, type Key, keyOf } from '../base/index.ts';
@@ -14,12 +14,12 @@ import { type PeerHello, readHello, writeHello } from './peer-frame.ts';
 import { ProtoReader } from './proto-reader.ts';
 import { joined, ProtoWriter } from './proto-writer.ts';
 
-export type LeaseQuestion =
+export type PeerLeaseRequest =
   | { readonly kind: 'renewLeases'; readonly ids: readonly bigint[] }
   | { readonly kind: 'leaseTime'; readonly id: bigint; readonly withKeys: boolean };
 
-export type PeerQuestion =
-  | LeaseQuestion
+export type PeerRequest =
+  | PeerLeaseRequest
   | { readonly kind: 'report' }
   | { readonly kind: 'hash'; readonly revision: number };
 
@@ -36,7 +36,7 @@ export interface LeaseTime {
   readonly keys: readonly Key[];
 }
 
-export type PeerAnswer =
+export type PeerResponse =
   /** TTLs in the order of the question, 0 for a lease that does not exist. */
   | { readonly kind: 'renewedLeases'; readonly ttls: readonly number[] }
   | { readonly kind: 'leaseTime'; readonly time: LeaseTime }
@@ -46,15 +46,15 @@ export type PeerAnswer =
   /** The member is not the leader, is not ready as the leader, or does not know the question. */
   | { readonly kind: 'refused' };
 
-const REFUSED: PeerAnswer = { kind: 'refused' };
+const REFUSED: PeerResponse = { kind: 'refused' };
 
 /** A question with its sender and its receiver. */
-export interface AddressedQuestion {
+export interface AddressedRequest {
   readonly hello: PeerHello | undefined;
   readonly question: Bytes;
 }
 
-export function encodeAddressedQuestion({ hello, question }: AddressedQuestion): Bytes {
+export function encodeAddressedRequest({ hello, question }: AddressedRequest): Bytes {
   const writer = new ProtoWriter();
   writer.bytesField(2, question);
   if (hello !== undefined) writeHello(writer, hello);
@@ -62,7 +62,7 @@ export function encodeAddressedQuestion({ hello, question }: AddressedQuestion):
 }
 
 /** Throws ProtocolError, like all decoders here. */
-export function decodeAddressedQuestion(bytes: Bytes): AddressedQuestion {
+export function decodeAddressedRequest(bytes: Bytes): AddressedRequest {
   let hello: PeerHello | undefined;
   let question = bytes.subarray(0, 0);
   const reader = new ProtoReader(bytes);
@@ -74,7 +74,7 @@ export function decodeAddressedQuestion(bytes: Bytes): AddressedQuestion {
   return { hello, question };
 }
 
-export function encodePeerQuestion(question: PeerQuestion): Bytes {
+export function encodePeerRequest(question: PeerRequest): Bytes {
   const writer = new ProtoWriter();
   const end = writer.length;
   if (question.kind === 'renewLeases') {
@@ -98,22 +98,22 @@ export function encodePeerQuestion(question: PeerQuestion): Bytes {
 }
 
 /** Undefined for a question of a newer version. */
-export function decodePeerQuestion(bytes: Bytes): PeerQuestion | undefined {
-  let question: PeerQuestion | undefined;
+export function decodePeerRequest(bytes: Bytes): PeerRequest | undefined {
+  let question: PeerRequest | undefined;
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
     if (reader.field === 1) question = readRenewal(reader.bytes());
-    else if (reader.field === 2) question = readTimeQuestion(reader.bytes());
+    else if (reader.field === 2) question = readLeaseTimeRequest(reader.bytes());
     else if (reader.field === 3) {
       reader.skip();
       question = { kind: 'report' };
-    } else if (reader.field === 4) question = readHashQuestion(reader.bytes());
+    } else if (reader.field === 4) question = readHashRequest(reader.bytes());
     else reader.skip();
   }
   return question;
 }
 
-function readRenewal(bytes: Bytes): PeerQuestion {
+function readRenewal(bytes: Bytes): PeerRequest {
   const ids: bigint[] = [];
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
@@ -133,7 +133,7 @@ function readLeaseId(bytes: Bytes): bigint {
   return id;
 }
 
-function readTimeQuestion(bytes: Bytes): PeerQuestion {
+function readLeaseTimeRequest(bytes: Bytes): PeerRequest {
   let id = 0n;
   let withKeys = false;
   const reader = new ProtoReader(bytes);
@@ -145,7 +145,7 @@ function readTimeQuestion(bytes: Bytes): PeerQuestion {
   return { kind: 'leaseTime', id, withKeys };
 }
 
-function readHashQuestion(bytes: Bytes): PeerQuestion {
+function readHashRequest(bytes: Bytes): PeerRequest {
   let revision = 0;
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
@@ -155,7 +155,7 @@ function readHashQuestion(bytes: Bytes): PeerQuestion {
   return { kind: 'hash', revision };
 }
 
-export function encodePeerAnswer(answer: PeerAnswer): Bytes {
+export function encodePeerResponse(answer: PeerResponse): Bytes {
   const writer = new ProtoWriter();
   const end = writer.length;
   if (answer.kind === 'renewedLeases') {
@@ -178,8 +178,8 @@ export function encodePeerAnswer(answer: PeerAnswer): Bytes {
   return joined(writer.finish());
 }
 
-export function decodePeerAnswer(bytes: Bytes): PeerAnswer {
-  let answer: PeerAnswer = REFUSED;
+export function decodePeerResponse(bytes: Bytes): PeerResponse {
+  let answer: PeerResponse = REFUSED;
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
     if (reader.field === 1) answer = { kind: 'renewedLeases', ttls: readTtls(reader.bytes()) };

@@ -3,7 +3,7 @@
  * the strict one of strict.ts, with every field present.
  *
  * That encoding also distinguishes the record types. The type itself has no checksum (docs/disk-format.md), and a
- * damaged bit could turn one into another. An entry always has a field 4, a hard state never has. A snapshot mark has
+ * corrupt bit could turn one into another. An entry always has a field 4, a hard state never has. A snapshot mark has
  * two numbers or ends in a message. The metadata's numbers are known beforehand.
  */
 

@@ -9,12 +9,12 @@ import {
   type Configuration,
   type ConfigurationChange,
   type Entry,
+  type LeaderVerdict,
   type MemberId,
   type Message,
   type MessageBody,
   type Proposal,
-  type ProposeAnswer,
-  REFUSALS,
+  REJECTIONS,
 } from '../raft/index.ts';
 import { decodeConfiguration, encodeConfiguration, raftEntry, storedEntry } from './configuration.ts';
 import { entryMemory } from './entry-memory.ts';
@@ -59,7 +59,7 @@ const FIELD = {
   indexTerm: 6,
   commit: 7,
   round: 8,
-  ticket: 9,
+  requestId: 9,
   flag: 10,
   agreeIndex: 11,
   agreeTerm: 12,
@@ -67,7 +67,7 @@ const FIELD = {
   entries: 14,
   confState: 15,
   proposals: 16,
-  refusal: 17,
+  rejection: 17,
 } as const;
 
 /** All fields as read. Missing ones are zero or empty. */
@@ -80,7 +80,7 @@ class Fields {
   indexTerm = 0;
   commit = 0;
   round = 0;
-  ticket = 0;
+  requestId = 0;
   flag = false;
   agreeIndex = 0;
   agreeTerm = 0;
@@ -88,7 +88,7 @@ class Fields {
   readonly entries: Entry[] = [];
   confState: Bytes | undefined = undefined;
   readonly proposals: Proposal[] = [];
-  refusal = '';
+  rejection = '';
 }
 
 export function encodeRaftMessage(message: Message): Bytes {
@@ -137,7 +137,7 @@ function writeBody(writer: ProtoWriter, message: Message): void {
       writer.numberField(FIELD.index, message.prevIndex);
       return;
     case 'appendEntriesAccepted':
-      writer.boolField(FIELD.flag, message.patient ?? false);
+      writer.boolField(FIELD.flag, message.lazyCommit ?? false);
       writer.numberField(FIELD.index, message.index);
       return;
     case 'appendEntriesRejected':
@@ -164,18 +164,18 @@ function writeBody(writer: ProtoWriter, message: Message): void {
       return;
     case 'propose':
       for (const proposal of message.proposals.toReversed()) writeProposal(writer, proposal);
-      writer.numberField(FIELD.ticket, message.ticket);
+      writer.numberField(FIELD.requestId, message.requestId);
       return;
     case 'proposeResponse':
       writeAnswer(writer, message.answer);
-      writer.numberField(FIELD.ticket, message.ticket);
+      writer.numberField(FIELD.requestId, message.requestId);
       return;
     case 'readIndex':
-      writer.numberField(FIELD.ticket, message.ticket);
+      writer.numberField(FIELD.requestId, message.requestId);
       return;
     case 'readIndexResponse':
       writer.boolField(FIELD.flag, message.index !== undefined);
-      writer.numberField(FIELD.ticket, message.ticket);
+      writer.numberField(FIELD.requestId, message.requestId);
       writer.numberField(FIELD.index, message.index ?? 0);
       return;
     default:
@@ -192,7 +192,8 @@ export function decodeRaftMessage(bytes: Bytes): Message {
 }
 
 function bodyOf(fields: Fields): MessageBody {
-  const { index, indexTerm, commit, round, ticket, flag, agreeIndex, agreeTerm, target, entries, proposals } = fields;
+  const { index, indexTerm, commit, round, requestId, flag, agreeIndex, agreeTerm, target, entries, proposals } =
+    fields;
   const kind = KINDS[fields.kind - 1];
   switch (kind) {
     case 'requestVote':
@@ -204,7 +205,7 @@ function bodyOf(fields: Fields): MessageBody {
     case 'appendEntries':
       return { kind, prevIndex: index, prevTerm: indexTerm, entries, commit, quiet: flag };
     case 'appendEntriesAccepted':
-      return { kind, index, patient: flag };
+      return { kind, index, lazyCommit: flag };
     case 'appendEntriesRejected':
       return { kind, prevIndex: index, agreeIndex, agreeTerm };
     case 'heartbeat':
@@ -220,13 +221,13 @@ function bodyOf(fields: Fields): MessageBody {
     case 'transferLeadership':
       return { kind, target };
     case 'propose':
-      return { kind, ticket, proposals };
+      return { kind, requestId, proposals };
     case 'proposeResponse':
-      return { kind, ticket, answer: answerOf(fields) };
+      return { kind, requestId, answer: answerOf(fields) };
     case 'readIndex':
-      return { kind, ticket };
+      return { kind, requestId };
     case 'readIndexResponse':
-      return { kind, ticket, index: flag ? index : undefined };
+      return { kind, requestId, index: flag ? index : undefined };
     case undefined:
       throw new ProtocolError(`a Raft message of kind ${fields.kind}`);
     default:
@@ -247,7 +248,7 @@ function readFields(bytes: Bytes): Fields {
     else if (field === FIELD.indexTerm) fields.indexTerm = reader.number();
     else if (field === FIELD.commit) fields.commit = reader.number();
     else if (field === FIELD.round) fields.round = reader.number();
-    else if (field === FIELD.ticket) fields.ticket = reader.number();
+    else if (field === FIELD.requestId) fields.requestId = reader.number();
     else if (field === FIELD.flag) fields.flag = reader.bool();
     else if (field === FIELD.agreeIndex) fields.agreeIndex = reader.number();
     else if (field === FIELD.agreeTerm) fields.agreeTerm = reader.number();
@@ -255,7 +256,7 @@ function readFields(bytes: Bytes): Fields {
     else if (field === FIELD.entries) fields.entries.push(readEntry(reader.message()));
     else if (field === FIELD.confState) fields.confState = reader.bytes();
     else if (field === FIELD.proposals) fields.proposals.push(readProposal(reader.bytes()));
-    else if (field === FIELD.refusal) fields.refusal = reader.text();
+    else if (field === FIELD.rejection) fields.rejection = reader.text();
     else reader.skip();
   }
   return fields;
@@ -353,17 +354,17 @@ function readMemberChange(bytes: Bytes): { kind: (typeof MEMBER_CHANGE_KINDS)[nu
   return { kind: known, id };
 }
 
-function writeAnswer(writer: ProtoWriter, answer: ProposeAnswer): void {
+function writeAnswer(writer: ProtoWriter, answer: LeaderVerdict): void {
   if (answer.kind === 'refused') {
-    writer.bytesField(FIELD.refusal, Buffer.from(answer.reason, 'utf8'));
+    writer.bytesField(FIELD.rejection, Buffer.from(answer.reason, 'utf8'));
     return;
   }
   writer.numberField(FIELD.indexTerm, answer.term);
   writer.numberField(FIELD.index, answer.index);
 }
 
-function answerOf({ refusal, index, indexTerm }: Fields): ProposeAnswer {
-  if (refusal === '') return { kind: 'appended', index, term: indexTerm };
-  // An unknown reason, from a newer version, is still a refusal.
-  return { kind: 'refused', reason: REFUSALS.find((known) => known === refusal) ?? 'noLeader' };
+function answerOf({ rejection, index, indexTerm }: Fields): LeaderVerdict {
+  if (rejection === '') return { kind: 'appended', index, term: indexTerm };
+  // An unknown reason, from a newer version, is still a rejection.
+  return { kind: 'refused', reason: REJECTIONS.find((known) => known === rejection) ?? 'noLeader' };
 }

@@ -1,9 +1,9 @@
 /**
  * The strict form of protobuf that is written to files: fields in ascending order, none left out, every number as short
- * as possible. So each message has exactly one encoding, and the reader refuses anything else. Decoders for the wire
- * must be lenient. In a file, an unknown field or a number with extra zeros is a damaged bit.
+ * as possible. So each message has exactly one encoding, and the reader rejects anything else. Decoders for the wire
+ * must be lenient. In a file, an unknown field or a number with extra zeros is a corrupt bit.
  *
- *     08 02 | 10 ac 02        field 1: 2, field 2: 300; refused: 08 82 00 | 10 ac 02, or 10 ac 02 | 08 02, or 08 02
+ *     08 02 | 10 ac 02        field 1: 2, field 2: 300; rejected: 08 82 00 | 10 ac 02, or 10 ac 02 | 08 02, or 08 02
  */
 
 import { assert, type Bytes, InvariantError } from '../base/index.ts';

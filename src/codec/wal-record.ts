@@ -14,7 +14,7 @@
  *     one write, one sync         one more      one more             not yet written
  *
  * The data of a seal is its own offset in the file (8 bytes, little-endian). It distinguishes a seal from look-alikes
- * in the users' data when a reader searches behind a damaged record. The last seal of a file that has a successor also
+ * in the users' data when a reader searches behind a corrupt record. The last seal of a file that has a successor also
  * has the sequence number of that file (8 more bytes).
  */
 
@@ -218,7 +218,7 @@ export function sealAt(offset: number, record: WalRead): WalSeal | undefined {
   return { offset, end, nextSequence };
 }
 
-/** The first seal at or after `from` (a multiple of 8), whatever is damaged in between. */
+/** The first seal at or after `from` (a multiple of 8), whatever is corrupt in between. */
 export function findSeal(file: Bytes, from: number): WalSeal | undefined {
   for (let at = from; at + LENGTH_WORD_BYTES + 4 <= file.length; at += WAL_ALIGNMENT_BYTES) {
     if (file[at + LENGTH_WORD_BYTES] !== FIELD_TYPE || file[at + LENGTH_WORD_BYTES + 1] !== TYPE_NUMBERS.crc) continue;

@@ -12,7 +12,7 @@ export interface ClusterDiscovery {
   readonly token: string;
   readonly endpoints: readonly string[];
   /** For a question, including the connection. */
-  readonly answerMsMax: number;
+  readonly responseMsMax: number;
   readonly credentials: { readonly name: string; readonly password: string } | undefined;
   /**
    * For endpoints without http://. Undefined: TLS is used for https:// only, with the system's certificate authorities.
@@ -52,7 +52,7 @@ export function discoveryConfig(settings: Settings): DiscoveryConfig | undefined
     kind: 'cluster',
     token,
     endpoints,
-    answerMsMax: settings.number('discovery-dial-timeout') + settings.number('discovery-request-timeout'),
+    responseMsMax: settings.number('discovery-dial-timeout') + settings.number('discovery-request-timeout'),
     credentials: credentials(settings),
     tls: tls(settings),
   };

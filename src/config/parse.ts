@@ -130,7 +130,7 @@ export function configured(settings: Settings): { readonly config: ServerConfig;
   return { config, notes: [...notes, ...withoutEffect(settings)] };
 }
 
-/** One note for all flags that are set and have no effect. Throws ConfigError for a flag that is refused. */
+/** One note for all flags that are set and have no effect. Throws ConfigError for a flag that is rejected. */
 function withoutEffect(settings: Settings): Note[] {
   const changed = settings.changed();
   for (const { name, use, reason } of changed) {

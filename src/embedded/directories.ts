@@ -1,6 +1,6 @@
 /**
  * The data directories that embedded members use. LevelDB's lock keeps only other processes out. Within a process it
- * compares paths as text, and when it refuses one, it closes the lock's file: that frees the first member's lock.
+ * compares paths as text, and when it rejects one, it closes the lock's file: that frees the first member's lock.
  */
 
 import { existsSync, realpathSync } from 'node:fs';

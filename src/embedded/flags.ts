@@ -18,9 +18,9 @@ export interface ServerFlags {
   readonly initialElectionTickAdvance?: boolean | undefined;
   /** Where to listen for HTTP/1 clients, to separate them from gRPC. */
   readonly listenClientHttpUrls?: string | readonly string[] | undefined;
-  /** Size of the store at which writes are refused; 0: 2 GiB, -1: no limit. Default: 0. */
+  /** Size of the store at which writes are rejected; 0: 2 GiB, -1: no limit. Default: 0. */
   readonly quotaBackendBytes?: number | undefined;
-  /** Memory of keys at which writes are refused; 0: what fits, -1: no limit. Default: 0. */
+  /** Memory of keys at which writes are rejected; 0: what fits, -1: no limit. Default: 0. */
   readonly quotaMemoryBytes?: number | undefined;
   /** Most operations in a transaction. Default: 128. */
   readonly maxTxnOps?: number | undefined;
@@ -72,7 +72,7 @@ export interface ServerFlags {
   readonly discoverySrv?: string | undefined;
   /** Suffix of the SRV names. */
   readonly discoverySrvName?: string | undefined;
-  /** Refuse changes of membership that would lose the quorum. Default: true. */
+  /** Reject changes of membership that would lose the quorum. Default: true. */
   readonly strictReconfigCheck?: boolean | undefined;
   /** How much history to keep, in the unit of the mode; 0: all. Default: 0. */
   readonly autoCompactionRetention?: string | undefined;
@@ -118,7 +118,7 @@ export interface ServerFlags {
   readonly selfSignedCertValidity?: number | undefined;
   /** Revocation lists for members' certificates. */
   readonly peerCrlFile?: string | undefined;
-  /** Refuse certificates whose revocation list is past its date. Default: false. */
+  /** Reject certificates whose revocation list is past its date. Default: false. */
   readonly strictCrlCheck?: boolean | undefined;
   /** Cipher suites of TLS 1.2; by default the secure ones. */
   readonly cipherSuites?: string | readonly string[] | undefined;

@@ -3,11 +3,11 @@
 import type { Logger } from '../base/index.ts';
 import { type ServerConfig } from '../config/index.ts';
 import type { Node } from '../node/index.ts';
-import { Ending, type Host, runServer } from '../server/index.ts';
+import { type Host, runServer, ShutdownReason } from '../server/index.ts';
 import { holdDirectory } from './directories.ts';
 
 export class EmbeddedMember {
-  readonly #ending: Ending;
+  readonly #ending: ShutdownReason;
   /** Resolves when the member runs and looks for a leader. */
   readonly node: Promise<Node>;
   /** Resolves when the member serves clients. Rejects with the error that has ended it before. */
@@ -18,7 +18,7 @@ export class EmbeddedMember {
   /** `handsOver`: whether there are other members that go on when this one ends. */
   constructor(config: ServerConfig, logger: Logger, handsOver: boolean) {
     // Signals are for the program around it.
-    this.#ending = new Ending(logger, []);
+    this.#ending = new ShutdownReason(logger, []);
     let booted: (node: Node) => void = () => undefined;
     let serving: () => void = () => undefined;
     this.node = new Promise((resolve) => {

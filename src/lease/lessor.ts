@@ -11,8 +11,8 @@
  *
  * - Time is that of lease-time.ts.
  * - Only a member that has applied everything of earlier terms is promoted, and a majority confirms each renewal after
- *   it was asked for (node/lease/lease-keeper.ts). So everything that an earlier leader promised was promised before this one
- *   began to count.
+ *   it was asked for (node/lease/lease-keeper.ts). So everything that an earlier leader promised was promised before
+ *   this one began to count.
  * - A lease whose revocation was proposed is renewed only if that proposal has certainly failed.
  * - Before a lease with a checkpoint is renewed, the checkpoint is taken back. Otherwise the next leader would count
  *   from it.

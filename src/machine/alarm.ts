@@ -1,7 +1,7 @@
 /**
- * Alarms: problems of single members that all members know, so that all refuse the same requests.
+ * Alarms: problems of single members that all members know, so that all reject the same requests.
  *
- * NOSPACE: a member's store has reached its quota. Until it is disarmed, requests that add data are refused. CORRUPT:
+ * NOSPACE: a member's store has reached its quota. Until it is disarmed, requests that add data are rejected. CORRUPT:
  * the stores of members differ. Until it is disarmed, keys and their leases cannot be changed.
  */
 
@@ -15,7 +15,7 @@ export interface Alarm {
 }
 
 /**
- * The number of alarms. Clients may raise alarms for members that do not exist; beyond the limit these are refused.
+ * The number of alarms. Clients may raise alarms for members that do not exist; beyond the limit these are rejected.
  * Alarms of existing members always fit.
  */
 export const ALARMS_MAX = 1024;

@@ -7,7 +7,7 @@
  *                            \---> writes, in the backend's open batch
  *
  * It depends on the entries alone: the same entries give the same state, the same answers and the same bytes on every
- * member. So a request is refused here by state that came from the log. A refusal is a result, not an exception: it
+ * member. So a request is rejected here by state that came from the log. A rejection is a result, not an exception: it
  * changes nothing, and it is the same everywhere.
  */
 
@@ -149,7 +149,7 @@ export class Machine {
       this.#check(request, author);
       return this.#carryOut(request, index);
     } catch (error) {
-      return refusedBy(error);
+      return rejectedBy(error);
     }
   }
 
@@ -169,19 +169,19 @@ export class Machine {
       const { result, events } = yield* this.store.applySteps(request);
       return { ok: true, result, events };
     } catch (error) {
-      return refusedBy(error);
+      return rejectedBy(error);
     }
   }
 
   /** Throws RequestError. */
   #check(request: MachineRequest, author: Author): void {
-    const refusal = this.#refusal(request);
-    if (refusal !== undefined) throw new RequestError(refusal);
+    const rejection = this.#rejection(request);
+    if (rejection !== undefined) throw new RequestError(rejection);
     checkRequest(this.auth, author, request, this.leases);
   }
 
   /** Why an alarm forbids the request, if one does. */
-  #refusal(request: MachineRequest): ErrorCode | undefined {
+  #rejection(request: MachineRequest): ErrorCode | undefined {
     if (!OF_DATA.has(request.kind)) return undefined;
     if (this.#alarms.has('corrupt')) return 'corrupt';
     if (this.#alarms.has('nospace') && costBytes(request) > 0) return 'noSpace';
@@ -295,8 +295,8 @@ export class Machine {
   }
 }
 
-/** Rethrows everything that is not a refusal. */
-function refusedBy(error: unknown): Applied {
+/** Rethrows everything that is not a rejection. */
+function rejectedBy(error: unknown): Applied {
   if (error instanceof RequestError) return { ok: false, error: error.code };
   throw error;
 }

@@ -1,9 +1,9 @@
 /**
  * Removes from the index and the records what a compaction has made unreachable.
  *
- * Reads below the compact revision are refused at once. This job then walks the index in slices. It trims each key (see
- * key-index.ts) and removes the dropped records in the same slice, so index and records agree whenever the backend's
- * batch is closed. Reads at or above the compact revision give the same answer before, during and after it.
+ * Reads below the compact revision are rejected at once. This job then walks the index in slices. It trims each key
+ * (see key-index.ts) and removes the dropped records in the same slice, so index and records agree whenever the
+ * backend's batch is closed. Reads at or above the compact revision give the same answer before, during and after it.
  *
  * The only thing that the job writes about itself is, at its end, that it has ended. After a crash it starts anew, and
  * finds less to do.

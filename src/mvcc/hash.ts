@@ -22,7 +22,7 @@ import { assert, type Bytes, KEY_INFINITY, type Key } from '../base/index.ts';
 import type { ScannedRecord } from './backend.ts';
 import { isTombstone } from './history.ts';
 import { RunningHash } from './records-hash.ts';
-import { type SomePlaces, SortedPlaces } from './sorted-places.ts';
+import { type PositionBatch, SortedPositions } from './sorted-places.ts';
 import type { StoreState } from './state.ts';
 
 /** Bytes after which a step ends, however many records are left in it. */
@@ -40,7 +40,7 @@ export interface HashedRecords {
   readonly revision: number;
   readonly compactRevision: number;
   /** The records up to the compact revision that count, in no order. */
-  readonly kept: readonly SomePlaces[];
+  readonly kept: readonly PositionBatch[];
 }
 
 type Stage = 'collect' | 'hash' | 'done';
@@ -50,7 +50,7 @@ export class HashReading {
   readonly #revision: number;
   /** The compact revision when the read began. */
   readonly #compactRevision: number;
-  readonly #kept = new SortedPlaces();
+  readonly #kept = new SortedPositions();
   /** A read at this revision tells which records up to the compact revision count. */
   #keptAt: number;
   #anyKey = false;

@@ -5,7 +5,7 @@
 
 import { type Bytes, bytesOf, copyBytes, EMPTY_BYTES, type Key } from '../base/index.ts';
 import { commonLength, KEY_BYTES_SHORT, PageKey } from '../tree/index.ts';
-import { StoreDamagedError } from './restore.ts';
+import { StoreCorruptError } from './restore.ts';
 
 export const BLOCK_KIND = { keys: 1, operations: 2, leased: 3, begin: 4, deleted: 5 };
 
@@ -136,14 +136,14 @@ export class BlockReader {
 
   #nextByte(): number {
     const byte = this.#bytes[this.#at++];
-    if (byte === undefined) throw new StoreDamagedError('the saved index ends within a number');
+    if (byte === undefined) throw new StoreCorruptError('the saved index ends within a number');
     return byte;
   }
 
   text(): Bytes {
     const length = this.number();
     this.#at += length;
-    if (this.#at > this.#bytes.length) throw new StoreDamagedError('the saved index ends within a text');
+    if (this.#at > this.#bytes.length) throw new StoreCorruptError('the saved index ends within a text');
     return this.#bytes.subarray(this.#at - length, this.#at);
   }
 
@@ -152,7 +152,7 @@ export class BlockReader {
     const shared = this.number();
     const length = this.number();
     if (shared + length > KEY_BYTES_SHORT || this.#at + length > this.#bytes.length) {
-      throw new StoreDamagedError('the saved index has a key that is too long');
+      throw new StoreCorruptError('the saved index has a key that is too long');
     }
     for (let i = 0; i < length; i++) key.bytes[shared + i] = this.#bytes[this.#at++] as number;
     key.end(shared + length);

@@ -68,7 +68,7 @@ export interface TxnOperation {
   readonly failure: readonly Operation[];
 }
 
-/** An operation within a transaction. `empty` is a RequestOp with nothing set, which validation refuses. */
+/** An operation within a transaction. `empty` is a RequestOp with nothing set, which validation rejects. */
 export type Operation =
   | RangeOperation
   | PutOperation

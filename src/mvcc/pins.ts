@@ -1,5 +1,5 @@
 /**
- * Revisions that are being read slice by slice. A compaction refuses new reads below it at once. What running reads
+ * Revisions that are being read slice by slice. A compaction rejects new reads below it at once. What running reads
  * still need is removed when they are done.
  */
 

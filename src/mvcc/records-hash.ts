@@ -4,7 +4,7 @@
  */
 
 import { assert, type Bytes, bytesOf, crc32c } from '../base/index.ts';
-import { type SomePlaces, SortedPlaces } from './sorted-places.ts';
+import { type PositionBatch, SortedPositions } from './sorted-places.ts';
 
 const SEED = crc32c(bytesOf('key'));
 const UNDERSCORE = 0x5f;
@@ -39,7 +39,7 @@ export class RecordsHash {
   readonly #revision: number;
   readonly #compactRevision: number;
   /** The records up to the compact revision that count. */
-  readonly #kept = new SortedPlaces();
+  readonly #kept = new SortedPositions();
   /** Undefined until the first record. */
   #isKeptLeft: boolean | undefined;
   readonly #hash = new RunningHash();
@@ -50,7 +50,7 @@ export class RecordsHash {
   }
 
   /** Takes some places of records up to the compact revision that count, in any order. All are needed before `add`. */
-  keep({ mains, subs }: SomePlaces): void {
+  keep({ mains, subs }: PositionBatch): void {
     for (let i = 0; i < mains.length; i++) this.#kept.add(mains[i] as number, subs[i] as number);
   }
 

@@ -15,8 +15,8 @@ import type { StoreState } from './state.ts';
 /**
  * The records are not those of a whole store. It must be rebuilt from another member. The message says what is missing.
  */
-export class StoreDamagedError extends Error {
-  override readonly name = 'StoreDamagedError';
+export class StoreCorruptError extends Error {
+  override readonly name = 'StoreCorruptError';
 }
 
 export class Restoration {
@@ -36,7 +36,7 @@ export class Restoration {
   }
 
   /**
-   * Takes the next record, whose KeyValue is in `bytes`, between `from` and `to`. Throws StoreDamagedError if it cannot
+   * Takes the next record, whose KeyValue is in `bytes`, between `from` and `to`. Throws StoreCorruptError if it cannot
    * follow the one before.
    */
   add(main: number, sub: number, tombstone: boolean, bytes: Bytes, from: number, to: number): void {
@@ -50,7 +50,7 @@ export class Restoration {
     }
     const { key, createRevision, version, modRevision, lease } = fields;
     if (modRevision !== (tombstone ? 0 : main) || version > 0 === tombstone) {
-      throw new StoreDamagedError(`the record of revision ${main}.${sub} says that it is of revision ${modRevision}`);
+      throw new StoreCorruptError(`the record of revision ${main}.${sub} says that it is of revision ${modRevision}`);
     }
     this.#state.index.restore(key, main, sub, createRevision, version);
     if (this.#hasLeased || lease !== 0n) this.attach(key.toKey(), lease);
@@ -63,7 +63,7 @@ export class Restoration {
   }
 
   /**
-   * To be called after the last record. Throws StoreDamagedError if the records are not those of a store with this
+   * To be called after the last record. Throws StoreCorruptError if the records are not those of a store with this
    * mark.
    */
   done(mark: StoreMark): void {
@@ -71,16 +71,16 @@ export class Restoration {
     const { currentRevision, compactRevision, finishedCompactRevision } = mark;
     const isBehind = this.#main < currentRevision && !state.isSparse;
     if (isBehind || this.#main > currentRevision) {
-      throw new StoreDamagedError(`the last revision is ${this.#main}, where it should be ${currentRevision}`);
+      throw new StoreCorruptError(`the last revision is ${this.#main}, where it should be ${currentRevision}`);
     }
     if (this.#wholeFrom > Math.max(compactRevision, 1) + 1 && !state.isSparse) {
-      throw new StoreDamagedError(
+      throw new StoreCorruptError(
         `something is missing just below revision ${this.#wholeFrom}, and the store was compacted at ${compactRevision} only`,
       );
     }
     const [missing] = this.#orphans.values();
     if (missing !== undefined) {
-      throw new StoreDamagedError(`${this.#orphans.size} keys have leases that are missing, such as ${missing}`);
+      throw new StoreCorruptError(`${this.#orphans.size} keys have leases that are missing, such as ${missing}`);
     }
     assert(finishedCompactRevision <= compactRevision, 'a compaction cannot finish before it begins');
     state.currentRevision = currentRevision;
@@ -101,7 +101,7 @@ export class Restoration {
 
   #count(main: number, sub: number): void {
     const isNext = main > this.#main || (main === this.#main && sub > this.#sub);
-    if (!isNext || main < 2) throw new StoreDamagedError(`revision ${main}.${sub} after ${this.#main}.${this.#sub}`);
+    if (!isNext || main < 2) throw new StoreCorruptError(`revision ${main}.${sub} after ${this.#main}.${this.#sub}`);
     const follows = main === this.#main ? sub === this.#sub + 1 : sub === 0;
     if (!follows) this.#wholeFrom = main + 1;
     else if (main > this.#main + 1) this.#wholeFrom = main;

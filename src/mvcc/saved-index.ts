@@ -20,7 +20,7 @@ import { type Bytes, bytesOf, KEY_INFINITY, type Key, keyOf } from '../base/inde
 import { PageKey } from '../tree/index.ts';
 import type { StoreMark } from './backend.ts';
 import { BLOCK_KIND, BlockReader, BlockWriter, KeysWriter } from './index-block.ts';
-import { type Restoration, StoreDamagedError } from './restore.ts';
+import { type Restoration, StoreCorruptError } from './restore.ts';
 import type { StoreState } from './state.ts';
 
 const BLOCK_BYTES = 8 * 1024;
@@ -130,7 +130,7 @@ export type RevisionVisitor = (main: number, sub: number) => void;
 
 /**
  * Reads the index back: `add` for each block in order, then Store.restore for every record after `through`, then
- * `compact` until it is done. All throw StoreDamagedError for bytes that cannot have been saved by this code.
+ * `compact` until it is done. All throw StoreCorruptError for bytes that cannot have been saved by this code.
  */
 export class SavedIndexReader {
   readonly #state: StoreState;
@@ -159,7 +159,7 @@ export class SavedIndexReader {
     const block = new BlockReader(bytes);
     const kind = block.number();
     if (this.#through === 0) {
-      if (kind !== BLOCK_KIND.begin) throw new StoreDamagedError('the saved index has no beginning');
+      if (kind !== BLOCK_KIND.begin) throw new StoreCorruptError('the saved index has no beginning');
       this.#begin(block);
     } else if (kind === BLOCK_KIND.keys) {
       this.#addKeys(block, found);
@@ -170,7 +170,7 @@ export class SavedIndexReader {
     } else if (kind === BLOCK_KIND.deleted) {
       this.#addDeletions(block, found);
     } else {
-      throw new StoreDamagedError(`the saved index has something of kind ${kind}`);
+      throw new StoreCorruptError(`the saved index has something of kind ${kind}`);
     }
   }
 
@@ -192,7 +192,7 @@ export class SavedIndexReader {
     const sub = block.number();
     this.#compacted = block.number() - 1;
     if (this.#through > this.#mark.currentRevision)
-      throw new StoreDamagedError('the saved index is ahead of the store');
+      throw new StoreCorruptError('the saved index is ahead of the store');
     this.#restoration.goOn(this.#through, sub);
   }
 

@@ -11,19 +11,19 @@ import { assert } from '../base/index.ts';
 
 const RUN_LENGTH = 4096;
 
-export interface SomePlaces {
+export interface PositionBatch {
   readonly mains: Float64Array;
   readonly subs: Uint32Array;
 }
 
-export class SortedPlaces {
+export class SortedPositions {
   /** The run that is being filled, and the sorted ones. */
   #mains = new Float64Array(RUN_LENGTH);
   #subs = new Uint32Array(RUN_LENGTH);
   #length = 0;
   readonly #runs: Run[] = [];
   /** All places that were added, after the first call of `next`. */
-  readonly parts: SomePlaces[] = [];
+  readonly parts: PositionBatch[] = [];
   #isDraining = false;
   /** The place that `next` has reached. */
   main = 0;

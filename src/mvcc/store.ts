@@ -67,13 +67,13 @@ export class Store implements History {
 
   /**
    * Takes the next of the backend's records, in order of (main, sub). Its KeyValue is in `bytes`, between `from` and
-   * `to`. Throws StoreDamagedError.
+   * `to`. Throws StoreCorruptError.
    */
   restore(main: number, sub: number, tombstone: boolean, bytes: Bytes, from = 0, to: number = bytes.length): void {
     this.#restoration.add(main, sub, tombstone, bytes, from, to);
   }
 
-  /** To be called after the last record. Throws StoreDamagedError if some are missing. */
+  /** To be called after the last record. Throws StoreCorruptError if some are missing. */
   restoreDone(mark: StoreMark): void {
     this.#restoration.done(mark);
   }
@@ -245,7 +245,7 @@ export class Store implements History {
    * changes after the copy was made, under revisions that would otherwise be used again. Nothing can be read below the
    * new beginning, which is a put and a delete of a key of its own.
    */
-  beginAnew(by: number): void {
+  restart(by: number): void {
     assert(by > 0, 'history begins anew later');
     this.#state.currentRevision += by - 1;
     const write = this.begin();
@@ -264,7 +264,7 @@ export class Store implements History {
   }
 
   /**
-   * Refuses reads below `revision` from then on. The job that is returned removes, in slices, what only they needed.
+   * Rejects reads below `revision` from then on. The job that is returned removes, in slices, what only they needed.
    * Throws RequestError compacted, futureRevision.
    */
   compact(revision: number): CompactionJob {

@@ -6,7 +6,7 @@
  *                is before anything is written; and checks every operation that will run
  *     execute    carries the plan out within one write transaction
  *
- * So a nested transaction decides by the state before the outermost one began, as in etcd. And a refused request has
+ * So a nested transaction decides by the state before the outermost one began, as in etcd. And a rejected request has
  * changed nothing: there is no way back from a write.
  */
 
@@ -45,7 +45,7 @@ interface Planning {
 
 /**
  * Plans by the state at revision `newest`: the current revision, unless others write between the steps. Throws
- * RequestError leaseNotFound, keyNotFound, futureRevision or compacted for the first operation that must be refused.
+ * RequestError leaseNotFound, keyNotFound, futureRevision or compacted for the first operation that must be rejected.
  */
 export function planSteps(state: StoreState, txn: TxnOperation, newest: number): Steps<TxnPlan> {
   return planTxn({ state, newest, comparing: new Comparing(state, newest), writes: [] }, txn);
@@ -89,14 +89,14 @@ function checked(
   }
 }
 
-/** Throws RequestError leaseNotFound, keyNotFound if the put must be refused. */
+/** Throws RequestError leaseNotFound, keyNotFound if the put must be rejected. */
 export function checkPut(state: StoreState, { key, lease, ignoreValue, ignoreLease }: PutOperation): void {
   if (lease !== 0n && !state.leases.exists(lease)) throw new RequestError('leaseNotFound');
   if ((ignoreValue || ignoreLease) && !state.index.has(key)) throw new RequestError('keyNotFound');
 }
 
 /**
- * Refuses a put that keeps the value or the lease of its key, if an operation before it in the transaction has deleted
+ * Rejects a put that keeps the value or the lease of its key, if an operation before it in the transaction has deleted
  * the key. etcd finds that out too late, and panics.
  */
 function checkPutAfter(writes: readonly Write[], { key, ignoreValue, ignoreLease }: PutOperation): void {

@@ -4,7 +4,7 @@
  *     begin at revision 7    put a -> 8.0    range sees a    delete b -> 8.1    end: at revision 8, two events
  *     begin at revision 8    delete nothing                                     end: still at revision 8, no events
  *
- * Nothing here can be refused, because a write cannot be taken back. txn.ts checks operations before.
+ * Nothing here can be rejected, because a write cannot be taken back. txn.ts checks operations before.
  *
  * A delete of a hundred thousand keys takes many steps, and others read between them. They read at revisions up to the
  * current one, where nothing changes. The new revision is visible after the end.

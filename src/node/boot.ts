@@ -26,8 +26,8 @@ import { StoreComparison } from './maintenance/store-comparison.ts';
 import { Exclusions, MemberRemovedError } from './membership/exclusion.ts';
 import { aloneFrom } from './membership/force-new-cluster.ts';
 import { MemberReports } from './membership/member-reports.ts';
-import { type Answers, type PeerEnd, peerEnd } from './membership/peer-endpoint.ts';
-import { answerPeer } from './membership/peer-requests.ts';
+import { type Answers, type PeerEndpoint, peerEnd } from './membership/peer-endpoint.ts';
+import { handlePeerRequest } from './membership/peer-requests.ts';
 import { Node, type StopOptions } from './node.ts';
 import type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
 import type { StoredPart } from './quota/disk-space.ts';
@@ -39,7 +39,7 @@ export interface PeerNetwork {
 }
 
 /** Receives problems of the disks. */
-export interface DiskTrouble {
+export interface DiskFailure {
   /** The store cannot be written, until the next start. */
   storeFailed(error: Error): void;
   /** The disk of the log or of the store is full, or has room again. */
@@ -54,13 +54,13 @@ export interface BootOptions {
   readonly logger: Logger;
   readonly observer: NodeObserver;
   /** Opens the log and the store, which report to `hears`. */
-  readonly open: (hears: DiskTrouble) => Promise<DataDirectory>;
+  readonly open: (hears: DiskFailure) => Promise<DataDirectory>;
   readonly firstProposalId: number;
   /** The first members of a new cluster, the same on each of them. Empty if this member joins a running cluster. */
   readonly firstMembers: readonly ClusterMember[];
   /** Peers that were configured, until the log names the members. */
   readonly peers: readonly PeerAddress[];
-  readonly network: (end: PeerEnd) => Promise<PeerNetwork>;
+  readonly network: (end: PeerEndpoint) => Promise<PeerNetwork>;
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly catchUpEntries: number;
@@ -94,7 +94,7 @@ const LEADERLESS_SPARE_MS = 1000;
 export async function boot(options: BootOptions): Promise<BootedNode> {
   const { clock, logger } = options;
   let node: Node | undefined;
-  const trouble = new TroubleKept();
+  const trouble = new LastDiskFailure();
   const directory = await options.open(trouble);
   const { backend, wal, metadata, cut } = directory;
   if (cut !== undefined) {
@@ -140,7 +140,7 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
       everyMs: options.settings.corruptCheckMs,
     });
     comparison.start();
-    answers = (question) => answerPeer({ node: running, clock, comparison }, question);
+    answers = (question) => handlePeerRequest({ node: running, clock, comparison }, question);
     const stop = (how: StopOptions = {}): Promise<void> => {
       comparison.stop();
       return stopAll({ node: running, network, state, savedIndex, wal }, how);
@@ -219,9 +219,9 @@ async function restored(
 }
 
 /** Keeps the reports of the disks until there is a node to receive them. */
-class TroubleKept implements DiskTrouble {
-  #hears: DiskTrouble | undefined;
-  readonly #kept: ((hears: DiskTrouble) => void)[] = [];
+class LastDiskFailure implements DiskFailure {
+  #hears: DiskFailure | undefined;
+  readonly #kept: ((hears: DiskFailure) => void)[] = [];
 
   storeFailed(error: Error): void {
     this.#say((hears) => hears.storeFailed(error));
@@ -232,12 +232,12 @@ class TroubleKept implements DiskTrouble {
   }
 
   /** Passes on what was kept, and later reports at once. */
-  tell(hears: DiskTrouble): void {
+  tell(hears: DiskFailure): void {
     this.#hears = hears;
     for (const say of this.#kept.splice(0)) say(hears);
   }
 
-  #say(say: (hears: DiskTrouble) => void): void {
+  #say(say: (hears: DiskFailure) => void): void {
     if (this.#hears === undefined) this.#kept.push(say);
     else say(this.#hears);
   }

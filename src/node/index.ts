@@ -4,14 +4,14 @@
  */
 
 export { ReplaceableStore, restoreAll } from './apply/replaceable-store.ts';
-export { Identification } from './auth/auth-tracker.ts';
-export { type BootedNode, type BootOptions, boot, type DiskTrouble, type PeerNetwork } from './boot.ts';
+export { AuthTracker } from './auth/auth-tracker.ts';
+export { type BootedNode, type BootOptions, boot, type DiskFailure, type PeerNetwork } from './boot.ts';
 export type { AutoCompactionMode } from './maintenance/auto-compaction.ts';
 export { Compactor } from './maintenance/compactor.ts';
 export * from './member.ts';
 export { addCommand, DataLostError } from './membership/exclusion.ts';
 export { type MemberReports, type Reported, reportOf } from './membership/member-reports.ts';
-export type { PeerEnd } from './membership/peer-endpoint.ts';
+export type { PeerEndpoint } from './membership/peer-endpoint.ts';
 export { Node } from './node.ts';
 export type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
 export { Reader } from './read/reader.ts';
@@ -19,4 +19,4 @@ export { RealClock } from './real-clock.ts';
 export { restoreSnapshot } from './snapshot/directory-from-snapshot.ts';
 export { type SavedSnapshot, saveForEtcd } from './snapshot/etcd-export.ts';
 export { EtcdImport, NoEtcdSnapshotError } from './snapshot/etcd-import.ts';
-export { nextTurn, pause, SLICE_MS, Slices } from './turn.ts';
+export { nextTick, pause, SLICE_MS, Slices } from './turn.ts';

@@ -14,7 +14,7 @@ import type {
   MachineResult,
 } from '../machine/index.ts';
 import type { RangeOperation, RangeResult, TxnOperation, TxnResult } from '../mvcc/index.ts';
-import type { Identification } from './auth/auth-tracker.ts';
+import type { AuthTracker } from './auth/auth-tracker.ts';
 import type { DiskStatus } from './quota/disk-space.ts';
 import type { SavedSnapshot } from './snapshot/etcd-export.ts';
 
@@ -150,5 +150,5 @@ export interface Member {
   readonly leases: LeaseAccess;
   /** Users, roles and permissions as this member has applied them. A snapshot replaces this object. */
   readonly auth: AuthStore;
-  readonly identification: Identification;
+  readonly authTracker: AuthTracker;
 }

@@ -21,10 +21,10 @@ import {
   type SnapshotMark,
   type SoftState,
 } from '../raft/index.ts';
-import { BackendDamagedError, BackendFailedError } from '../storage/index.ts';
+import { BackendCorruptError, BackendFailedError } from '../storage/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
 import { Applier } from './apply/applier.ts';
-import { Identification } from './auth/auth-tracker.ts';
+import { AuthTracker } from './auth/auth-tracker.ts';
 import { LeaseCalls } from './lease/lease-calls.ts';
 import { LeaseKeeper } from './lease/lease-keeper.ts';
 import { Checkpointer } from './log/checkpointer.ts';
@@ -34,14 +34,14 @@ import { AutoCompaction, proposeCompaction } from './maintenance/auto-compaction
 import { Compactor } from './maintenance/compactor.ts';
 import { Defragmentation } from './maintenance/defragmentation.ts';
 import type { ClusterMember, HashAt, Member, MemberStatus, Outcome, Proposal } from './member.ts';
-import { ClusterNews } from './membership/cluster-event-log.ts';
+import { ClusterEventLog } from './membership/cluster-event-log.ts';
 import { DataLostError, MemberRemovedError } from './membership/exclusion.ts';
-import { PeersKnown } from './membership/known-peers.ts';
+import { KnownPeers } from './membership/known-peers.ts';
 import { MembershipChanges } from './membership/membership-changes.ts';
 import { introduce } from './membership/publish.ts';
 import type { NodeParts } from './node-parts.ts';
 import { Proposer } from './propose/proposer.ts';
-import { FullLeader } from './quota/disk-full-transfer.ts';
+import { DiskFullTransfer } from './quota/disk-full-transfer.ts';
 import { DiskSpace, type StoredPart } from './quota/disk-space.ts';
 import { MemoryQuota } from './quota/memory-quota.ts';
 import { Quota } from './quota/quota.ts';
@@ -73,7 +73,7 @@ export class Node implements Member, LogOwner {
   readonly #applier: Applier;
   readonly #compactor: Compactor;
   readonly #checkpointer: Checkpointer;
-  readonly peers: PeersKnown;
+  readonly peers: KnownPeers;
   readonly #install: SnapshotInstall;
   readonly #defragmentation: Defragmentation;
   readonly log: RaftLog;
@@ -84,16 +84,16 @@ export class Node implements Member, LogOwner {
   readonly leaseKeeper: LeaseKeeper;
   readonly #autoCompaction: AutoCompaction | undefined;
   readonly #slowApplies: RateLimitedLog;
-  readonly identification: Identification;
+  readonly authTracker: AuthTracker;
   readonly #space: DiskSpace;
-  readonly #fullLeader: FullLeader;
-  readonly #news: ClusterNews;
+  readonly #fullLeader: DiskFullTransfer;
+  readonly #news: ClusterEventLog;
   #leader: string | undefined;
   #leaderChanges = 0;
   /** From the membership. Every call needs it, so it is looked up only when the membership changes. */
   #isLearner = false;
   /** The member has caught up with a leader, and the cluster has its name: it serves. */
-  #isIntroduced = false;
+  #isPublished = false;
   #stopped = false;
 
   constructor(parts: NodeParts) {
@@ -101,10 +101,10 @@ export class Node implements Member, LogOwner {
     const { clock, logger, observer, settings, state } = parts;
     this.log = parts.log(this);
     this.#space = new DiskSpace(logger, parts.directory.paths);
-    this.#news = new ClusterNews(logger, parts.identity, state.machine);
+    this.#news = new ClusterEventLog(logger, parts.identity, state.machine);
     this.#slowApplies = new RateLimitedLog(clock, logger, SLOW_APPLIES_PER_SECOND_MAX);
-    this.identification = new Identification(clock, settings.authTokenTtlMs, () => this.auth);
-    this.peers = new PeersKnown(parts, () => state.machine.membership);
+    this.authTracker = new AuthTracker(clock, settings.authTokenTtlMs, () => this.auth);
+    this.peers = new KnownPeers(parts, () => state.machine.membership);
     this.#install = new SnapshotInstall({
       ...parts,
       step: (message) => this.log.receiveSnapshot(message),
@@ -144,7 +144,7 @@ export class Node implements Member, LogOwner {
       observe: (seconds, ok) => observer.ranged(seconds, ok),
     });
     this.changes = this.#newChanges();
-    this.#fullLeader = new FullLeader({
+    this.#fullLeader = new DiskFullTransfer({
       clock,
       electionMs: parts.electionTicks * parts.tickMs,
       leadsFull: () => this.isLeader && this.#space.isAnyFull,
@@ -177,7 +177,7 @@ export class Node implements Member, LogOwner {
     this.#reader.stop();
     this.#proposer.stop();
     this.#parts.watchable.stop();
-    this.identification.tokens.forgetAll();
+    this.authTracker.tokens.forgetAll();
     await this.#checkpointer.stop();
   }
 
@@ -201,7 +201,7 @@ export class Node implements Member, LogOwner {
     await this.#install.install(mark);
   }
 
-  /** Takes a snapshot from the leader. Rejects if it is refused or damaged. */
+  /** Takes a snapshot from the leader. Rejects if it is rejected or corrupt. */
   receiveSnapshot(message: MessageOf<'installSnapshot'>, chunks: AsyncIterable<Bytes>): Promise<void> {
     return this.#install.receive(message, chunks);
   }
@@ -228,7 +228,7 @@ export class Node implements Member, LogOwner {
   }
 
   /**
-   * The log's or the store's disk is full, or has room again. While it is full, writes are refused, definitely, and
+   * The log's or the store's disk is full, or has room again. While it is full, writes are rejected, definitely, and
    * reads go on. A leader hands over leadership, because other members may have room. A checkpoint may give the log a
    * file to use again. Without it the member would wait for one for ever, because checkpoints come with writes.
    */
@@ -242,14 +242,14 @@ export class Node implements Member, LogOwner {
   }
 
   /**
-   * The store cannot be written until the next start: writes are refused, and reads go on. Entries that are not stored
+   * The store cannot be written until the next start: writes are rejected, and reads go on. Entries that are not stored
    * are applied again at that start. A member that does not serve yet stops, because it would never begin to.
    */
   storeFailed(error: Error): void {
-    if (error instanceof BackendDamagedError) return this.failed(error);
+    if (error instanceof BackendCorruptError) return this.failed(error);
     // A checkpoint has found the disk full. The next entry starts another one.
     if (error instanceof BackendFailedError && error.isOutOfSpace) return undefined;
-    if (!this.#isIntroduced) return this.failed(error);
+    if (!this.#isPublished) return this.failed(error);
     this.#proposer.refuse('logFailed');
     this.#space.failed('store');
     this.#parts.logger.error('the store cannot be written: writes are refused until the member is restarted', {
@@ -344,7 +344,7 @@ export class Node implements Member, LogOwner {
       isStopped: () => this.#stopped,
       failpoints: this.#parts.failpoints,
     });
-    this.#isIntroduced = true;
+    this.#isPublished = true;
   }
 
   propose(proposal: Proposal): Promise<Outcome> {
@@ -407,7 +407,7 @@ export class Node implements Member, LogOwner {
     if (MEMBERSHIP_KINDS.has(request.kind)) this.#membershipChanged();
     if (request.kind === 'alarm') this.#news.tell(this.#parts.state.machine);
     this.leaseKeeper.applied(request, ok);
-    if (ok) this.identification.applied(request, this.#applier.index);
+    if (ok) this.authTracker.applied(request, this.#applier.index);
     observer.applied(request, seconds, ok);
     this.#checkpointer.applied(this.#applier.index);
     if (seconds * 1000 < settings.applyWarningMs) return;
@@ -436,7 +436,7 @@ export class Node implements Member, LogOwner {
     this.#parts.watchable.restore();
     this.leaseKeeper.replaced();
     this.#membershipChanged();
-    this.identification.replaced();
+    this.authTracker.replaced();
     this.#memoryQuota.check();
     this.#removePending();
   }

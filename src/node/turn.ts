@@ -18,7 +18,7 @@ export function pause(clock: Clock, delayMs: number): Promise<void> {
 }
 
 /** Lets other work run before going on. */
-export function nextTurn(clock: Clock): Promise<void> {
+export function nextTick(clock: Clock): Promise<void> {
   return pause(clock, 0);
 }
 

@@ -3,7 +3,7 @@
  *
  * V8 interprets a function first, and optimizes it after hundreds or thousands of calls. What a member does once for
  * each turn of its event loop gets there only after ten thousand single writes. Until then a write takes up to three
- * times the processor time.
+ * times the CPU time.
  *
  * From its release 12 on, V8 has two optimizing compilers. The quick one begins early. The thorough one pays off only
  * after thousands of single writes. On few processors it takes its time from the event loop, so there it begins late.

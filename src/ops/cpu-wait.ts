@@ -14,7 +14,7 @@ const NANOSECONDS_PER_MS = 1e6;
  * Returns a function that reads the calling thread's wait in milliseconds. Always 0 where the file does not exist.
  * Takes 4 us.
  */
-export function processorWait(): () => number {
+export function cpuWait(): () => number {
   let file: number;
   try {
     file = openSync(SCHEDSTAT, 'r');

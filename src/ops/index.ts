@@ -10,5 +10,5 @@ export * from './metrics.ts';
 export { collectRarely } from './old-generation.ts';
 export { descriptorLimit } from './process-metrics.ts';
 export * from './rate-limited-log.ts';
-export { tellReady } from './readiness.ts';
+export { notifyReady } from './readiness.ts';
 export { boundYoungGeneration } from './young-generation.ts';

@@ -39,24 +39,24 @@ export interface LoopReadings {
   /** Its event loop had something to do, even if it waited for a processor. */
   readonly activeMs: () => number;
   /** It was ready to run and had no processor. */
-  readonly processorWaitMs: () => number;
+  readonly cpuWaitMs: () => number;
 }
 
 /** Observes again and again how many seconds the loop was held. Returns a function that stops it. */
 export function watchLoopDelay(
   clock: Clock,
-  { activeMs, processorWaitMs }: LoopReadings,
+  { activeMs, cpuWaitMs }: LoopReadings,
   observe: (seconds: number) => void,
 ): () => void {
   let timer: Timer | undefined;
-  let waitedMs = processorWaitMs();
+  let waitedMs = cpuWaitMs();
   let wasActiveMs = activeMs();
   const sampleAfter = (intervalMs: number): void => {
     const due = clock.now() + intervalMs;
     timer = clock.after(intervalMs, () => {
       const lateMs = clock.now() - due;
       const waitedBeforeMs = waitedMs;
-      waitedMs = processorWaitMs();
+      waitedMs = cpuWaitMs();
       const hasWaitedMs = waitedMs - waitedBeforeMs;
       const activeBeforeMs = wasActiveMs;
       wasActiveMs = activeMs();

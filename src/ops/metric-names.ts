@@ -178,7 +178,7 @@ export type Measurement =
   | 'watchProgressSeconds'
   | 'watchEventsSeconds'
   | 'watchPerEventSeconds'
-  | 'watchDelaySeconds'
+  | 'watchLatencySeconds'
   | 'eventLoopDelaySeconds'
   | 'leaseTtlSeconds';
 
@@ -268,7 +268,7 @@ export const DISTRIBUTIONS: Readonly<Record<Measurement, Distribution>> = {
     help: 'Time to send a watch response, divided by its events.',
     buckets: MS_TO_16_S,
   },
-  watchDelaySeconds: {
+  watchLatencySeconds: {
     name: 'watchraft_watch_delay_seconds',
     help: 'Time from applying an event to handing it to the socket of a watcher that keeps up.',
     buckets: [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1],

@@ -11,7 +11,7 @@
 
 import type { AuthKind } from '../auth/index.ts';
 import { type Clock, present } from '../base/index.ts';
-import { processorWait } from './cpu-wait.ts';
+import { cpuWait } from './cpu-wait.ts';
 import { type MethodKind, type MethodMetrics, registerGrpcMetrics } from './grpc-metrics.ts';
 import { type LoopReadings, watchLoopDelay } from './loop-delay.ts';
 import {
@@ -96,7 +96,7 @@ export interface Metrics {
   /** A stream was ended because of an invalid message. */
   readonly streamFailed: (api: StreamApi) => void;
   /** A learner was promoted, or not: then with etcd's text for the reason. */
-  readonly promoted: (refusal: string | undefined) => void;
+  readonly promoted: (rejection: string | undefined) => void;
   /** Watch responses were sent. `seconds`: the time for each; `events`: those in all of them. */
   readonly watchResponsesSent: (seconds: number, responses: number, events: number) => void;
   /** A call has arrived, with the client's API version if it sends one (metadata client-api-version). */
@@ -159,7 +159,7 @@ export function createMetrics(options: MetricsOptions): Metrics {
     watchLoop: () => {
       stopLoop ??= watchLoopDelay(
         options.clock,
-        options.loop ?? { activeMs: () => performance.eventLoopUtilization().active, processorWaitMs: processorWait() },
+        options.loop ?? { activeMs: () => performance.eventLoopUtilization().active, cpuWaitMs: cpuWait() },
         observe.eventLoopDelaySeconds,
       );
     },
@@ -229,9 +229,9 @@ function registerTables(
       checkResults.set(success ? 1 : 0, type, name);
       checks.add(1, type, name, success ? 'success' : 'error');
     },
-    promoted: (refusal) => {
-      if (refusal === undefined) counts.promotions++;
-      else promotionFailures.add(1, refusal);
+    promoted: (rejection) => {
+      if (rejection === undefined) counts.promotions++;
+      else promotionFailures.add(1, rejection);
     },
     streamFailed: (api) => streamFailures.add(1, 'receive', api),
   };

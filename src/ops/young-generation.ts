@@ -3,7 +3,7 @@
  *
  * V8 lets each half of the young generation grow to 16 MB. When it is full, the living objects are copied while
  * everything waits: 5 to 7 ms under load, where a whole turn of the event loop must stay below 10. With 8 MB a
- * collection takes half as long, for one or two percent more processor time. The limit itself can be set only on the
+ * collection takes half as long, for one or two percent more CPU time. The limit itself can be set only on the
  * command line, which belongs to the user. But the speed of growth can be set at any time.
  */
 

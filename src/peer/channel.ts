@@ -9,7 +9,7 @@ import { checkServerIdentity, connect as connectTls } from 'node:tls';
 import type { Clock } from '../base/index.ts';
 import { type AllowedNames, type Credentials, nameProblem } from '../tls/index.ts';
 import { ClientConnection, type ClientConnectionOptions } from '../wire/index.ts';
-import { ANSWER_BYTES_MAX } from './limits.ts';
+import { RESPONSE_BYTES_MAX } from './limits.ts';
 
 /** A connection that is silent for this long is probed; the answer may take as long again. */
 const KEEPALIVE_MS = 10_000;
@@ -33,7 +33,7 @@ export type ChannelEvents = Pick<ClientConnectionOptions, 'onOpen' | 'onClosed'>
 export type OpenChannel = (url: string, events?: ChannelEvents) => ClientConnection;
 
 /** Without TLS, a peer at https:// cannot be reached. */
-export function channelOpener(clock: Clock, tls?: PeerTls, answerBytesMax: number = ANSWER_BYTES_MAX): OpenChannel {
+export function channelOpener(clock: Clock, tls?: PeerTls, responseBytesMax: number = RESPONSE_BYTES_MAX): OpenChannel {
   return (text, events = {}) => {
     const url = new URL(text);
     const place = placeOf(text, url);
@@ -43,7 +43,7 @@ export function channelOpener(clock: Clock, tls?: PeerTls, answerBytesMax: numbe
       scheme: isTls ? 'https' : 'http',
       authority: url.host,
       clock,
-      answerBytesMax,
+      responseBytesMax,
       keepaliveIntervalMs: KEEPALIVE_MS,
       keepaliveTimeoutMs: KEEPALIVE_TIMEOUT_MS,
       ...events,

@@ -14,7 +14,7 @@ import { ASK_MS_MAX } from './limits.ts';
  * Asks the members at these peer URLs one after the other and resolves to the first answer. Rejects if none answers,
  * with what each one said.
  */
-export async function askMembers(urls: readonly string[], openChannel: OpenChannel): Promise<PeerMembers> {
+export async function fetchMembers(urls: readonly string[], openChannel: OpenChannel): Promise<PeerMembers> {
   const problems: string[] = [];
   for (const url of urls) {
     try {
@@ -30,7 +30,7 @@ export async function askMembers(urls: readonly string[], openChannel: OpenChann
  * Asks the members at these peer URLs at the same time and resolves to all answers. Takes ASK_MS_MAX if one of them is
  * silent.
  */
-export async function askAllMembers(
+export async function fetchMembersFromAny(
   urls: readonly string[],
   openChannel: OpenChannel,
 ): Promise<readonly PeerMembers[]> {

@@ -8,9 +8,9 @@ import { IncomingChunks } from './incoming-chunks.ts';
 
 /**
  * The chunks of the state of the member behind `channel`. Closes the channel at the end. Throws if the state is
- * refused, incomplete or damaged.
+ * rejected, incomplete or corrupt.
  */
-export async function* askState(
+export async function* fetchState(
   channel: ClientConnection,
   hello: PeerHello,
   clock: Clock,

@@ -1,20 +1,20 @@
 /**
  * The transport over the network. Each peer has a long-lived stream of frames (PeerLink), a stream for each snapshot
- * (SnapshotUpload), and a connection for questions (QuestionLine). Messages from peers arrive at the server of the peer
- * port (peer-service.ts).
+ * (SnapshotUpload), and a connection for questions (RequestChannel). Messages from peers arrive at the server of the
+ * peer port (peer-service.ts).
  *
  *     send(messages) -> one frame to each peer, written to its socket before send returns
  */
 
 import { assert, type Bytes, type Clock, type Logger, type Prng } from '../base/index.ts';
-import { encodeAddressedQuestion, encodeRaftMessage } from '../codec/index.ts';
+import { encodeAddressedRequest, encodeRaftMessage } from '../codec/index.ts';
 import type { MemberId, Message, MessageOf } from '../raft/index.ts';
 import type { OpenChannel } from './channel.ts';
 import { helloTo, type Identity } from './hello.ts';
 import { PEER_MESSAGE_BYTES_MAX, SNAPSHOTS_SENT_AT_ONCE_MAX } from './limits.ts';
 import type { PeerObserver } from './observer.ts';
 import { PeerLink } from './peer-link.ts';
-import { QuestionLine } from './request-channel.ts';
+import { RequestChannel } from './request-channel.ts';
 import { SnapshotUpload } from './snapshot-upload.ts';
 import type { Exclusion, OutgoingSnapshot, PeerAddress, PeerGreeting, PeerTransport } from './transport.ts';
 
@@ -50,7 +50,7 @@ export class GrpcPeers implements PeerTransport {
   readonly #identity: Identity;
   readonly #logger: Logger;
   readonly #links = new Map<MemberId, PeerLink>();
-  readonly #lines = new Map<MemberId, QuestionLine>();
+  readonly #lines = new Map<MemberId, RequestChannel>();
   /** Peers that take files as a snapshot. */
   readonly #takeFiles = new Set<MemberId>();
   readonly #uploads = new Set<SnapshotUpload>();
@@ -116,8 +116,8 @@ export class GrpcPeers implements PeerTransport {
     const url = this.#links.get(to)?.url;
     if (this.#closed || url === undefined) throw new Error(`no peer ${to} to ask`);
     let line = this.#lines.get(to);
-    if (line === undefined) this.#lines.set(to, (line = new QuestionLine(this.#options.openChannel)));
-    return await line.ask(url, encodeAddressedQuestion({ hello: helloTo(to, this.#identity), question }));
+    if (line === undefined) this.#lines.set(to, (line = new RequestChannel(this.#options.openChannel)));
+    return await line.ask(url, encodeAddressedRequest({ hello: helloTo(to, this.#identity), question }));
   }
 
   async close(): Promise<void> {

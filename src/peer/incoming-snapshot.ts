@@ -18,7 +18,7 @@ export interface IncomingSnapshotOptions {
   readonly receiver: PeerReceiver;
   readonly clock: Clock;
   readonly observer: PeerObserver;
-  /** The limit of snapshots is reached: this one is refused. */
+  /** The limit of snapshots is reached: this one is rejected. */
   readonly isFull: boolean;
   /** Called when the receiver has finished or will never begin. May be called more than once. */
   readonly ended: () => void;

@@ -11,7 +11,7 @@ export const PEER_MESSAGE_BYTES_MAX: number = 64 * MiB;
 export const PEER_REQUEST_BYTES_MAX: number = PEER_MESSAGE_BYTES_MAX + MiB;
 
 /** The largest answer of a peer: a chunk of its state, or the list of members. */
-export const ANSWER_BYTES_MAX: number = 4 * MiB;
+export const RESPONSE_BYTES_MAX: number = 4 * MiB;
 
 /** Messages that may wait for a peer. More are dropped. */
 export const URGENT_QUEUE_BYTES_MAX: number = 2 * MiB;
@@ -50,7 +50,7 @@ export const RECONNECT_MS_MAX = 1000;
 /** How long closing waits until sent messages have arrived. */
 export const CLOSE_MS_MAX = 1000;
 
-/** More are refused, and Raft tries again. */
+/** More are rejected, and Raft tries again. */
 export const SNAPSHOTS_SENT_AT_ONCE_MAX = 2;
 export const SNAPSHOTS_RECEIVED_AT_ONCE_MAX = 2;
 
@@ -67,9 +67,9 @@ export const SNAPSHOT_BUFFERED_BYTES_MAX: number = MiB;
 export const ASK_MS_MAX = 3000;
 
 /** How long a peer may take to answer a question, and how many questions to a peer may wait. More fail. */
-export const ANSWER_MS_MAX = 2000;
-export const QUESTIONS_OPEN_MAX = 256;
+export const RESPONSE_MS_MAX = 2000;
+export const REQUESTS_IN_FLIGHT_MAX = 256;
 
 /** The same problem with the same peer is logged once in this time. The second limit is for different problems. */
-export const COMPLAINT_MS = 60_000;
-export const COMPLAINTS_MAX = 64;
+export const THROTTLE_MS = 60_000;
+export const THROTTLED_MESSAGES_MAX = 64;

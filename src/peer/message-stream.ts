@@ -15,7 +15,7 @@ export interface MessageStreamEvents {
 
 export interface StreamProblem {
   readonly text: string;
-  /** The peer has refused the stream. */
+  /** The peer has rejected the stream. */
   readonly refused: boolean;
   /** The connection was closed, or could not be opened. */
   readonly isDown?: boolean;

@@ -3,7 +3,7 @@
  *
  *     resting --(backoff)--> opening --first ack--> open
  *        ^                      |                     |
- *        `----- refused, unreachable, silent, broken -'
+ *        `----- rejected, unreachable, silent, broken -'
  *
  * The first frame is the hello. Nothing else is sent until it is acknowledged. When a stream ends, the waiting messages
  * are dropped with it. So nothing is sent twice (a `propose` must not be), and nothing is older than one attempt.
@@ -28,7 +28,7 @@ import {
   URGENT_QUEUE_BYTES_MAX,
   URGENT_UNACKED_BYTES_MAX,
 } from './limits.ts';
-import { Complaints } from './log-throttle.ts';
+import { LogThrottle } from './log-throttle.ts';
 import { MessageStream, type StreamProblem } from './message-stream.ts';
 import type { PeerObserver } from './observer.ts';
 import type { Exclusion } from './transport.ts';
@@ -53,7 +53,7 @@ const NO_COST = { urgent: 0, bulk: 0 };
 
 export class PeerLink {
   readonly #options: PeerLinkOptions;
-  readonly #complaints: Complaints;
+  readonly #logThrottle: LogThrottle;
   readonly #urgent = new Lane({
     queueBytesMax: URGENT_QUEUE_BYTES_MAX,
     unackedBytesMax: URGENT_UNACKED_BYTES_MAX,
@@ -67,7 +67,7 @@ export class PeerLink {
   #openedAt = 0;
   #stream: MessageStream | undefined;
   #isOpen = false;
-  /** A connection was closed or refused, and none has opened since. */
+  /** A connection was closed or rejected, and none has opened since. */
   #isDown = false;
   #frameNumber = 0;
   readonly #unacked = new UnackedFrames();
@@ -79,7 +79,7 @@ export class PeerLink {
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
-    this.#complaints = new Complaints(options.clock);
+    this.#logThrottle = new LogThrottle(options.clock);
     this.#urls = options.urls;
     options.observer.known(options.peer);
     this.#open();
@@ -253,9 +253,9 @@ export class PeerLink {
       observer.disconnected(peer);
       logger.warn('lost the connection to a peer', fields);
     } else if (refused) {
-      this.#complaints.make(`refused: ${text}`, () => logger.warn('a peer refuses to talk to this member', fields));
+      this.#logThrottle.make(`refused: ${text}`, () => logger.warn('a peer refuses to talk to this member', fields));
     } else {
-      this.#complaints.make(`unreachable: ${text}`, () => logger.warn('a peer cannot be reached', fields));
+      this.#logThrottle.make(`unreachable: ${text}`, () => logger.warn('a peer cannot be reached', fields));
     }
   }
 

@@ -4,7 +4,7 @@
  */
 
 import { type Bytes, type Clock, type Logger, RequestError } from '../base/index.ts';
-import { decodeAddressedQuestion, encodePeerMembers, type PeerMember } from '../codec/index.ts';
+import { decodeAddressedRequest, encodePeerMembers, type PeerMember } from '../codec/index.ts';
 import type { MemberId } from '../raft/index.ts';
 import type { CallContext, DuplexStream, Method } from '../wire/index.ts';
 import {
@@ -19,7 +19,7 @@ import {
 import { IncomingMessages } from './incoming-messages.ts';
 import { IncomingSnapshot } from './incoming-snapshot.ts';
 import { SNAPSHOTS_RECEIVED_AT_ONCE_MAX } from './limits.ts';
-import { Complaints } from './log-throttle.ts';
+import { LogThrottle } from './log-throttle.ts';
 import type { PeerObserver } from './observer.ts';
 import { sendState } from './state-upload.ts';
 import { StreamGuard } from './stream-guard.ts';
@@ -46,7 +46,7 @@ export function peerMethods(options: PeerServiceOptions): ReadonlyMap<string, Me
   const { clusterId, memberId, receiver, members, clock, observer } = options;
   const identity: Identity = { clusterId, memberId };
   const logger = options.logger.named('peer');
-  const complaints = new Complaints(clock);
+  const logThrottle = new LogThrottle(clock);
   const receiving = new Set<IncomingSnapshot>();
   const guard = (stream: DuplexStream, call: CallContext): StreamGuard =>
     new StreamGuard({
@@ -54,7 +54,7 @@ export function peerMethods(options: PeerServiceOptions): ReadonlyMap<string, Me
       stream,
       call,
       logger,
-      complaints,
+      logThrottle,
       observer,
       receiver,
       met: (peer) => {
@@ -86,7 +86,7 @@ export function peerMethods(options: PeerServiceOptions): ReadonlyMap<string, Me
     call.onCancelled(() => incoming.brokenOff());
   };
   const answer = (request: Bytes): Promise<Bytes> => {
-    const { hello, question } = decodeAddressedQuestion(request);
+    const { hello, question } = decodeAddressedRequest(request);
     if (hello === undefined || helloProblem(hello, identity) !== undefined) throw new RequestError('clusterIdMismatch');
     return receiver.answer(question);
   };

@@ -7,9 +7,9 @@ import type { Bytes } from '../base/index.ts';
 import type { ClientConnection } from '../wire/index.ts';
 import type { OpenChannel } from './channel.ts';
 import { ASK_METHOD } from './hello.ts';
-import { ANSWER_MS_MAX, QUESTIONS_OPEN_MAX } from './limits.ts';
+import { REQUESTS_IN_FLIGHT_MAX, RESPONSE_MS_MAX } from './limits.ts';
 
-export class QuestionLine {
+export class RequestChannel {
   readonly #openChannel: OpenChannel;
   #url: string | undefined;
   #channel: ClientConnection | undefined;
@@ -21,13 +21,13 @@ export class QuestionLine {
 
   /** Rejects with an Error if there is no answer, or if the URL is invalid. */
   async ask(url: string, question: Bytes): Promise<Bytes> {
-    if (this.#open >= QUESTIONS_OPEN_MAX) throw new Error('too many questions are open');
+    if (this.#open >= REQUESTS_IN_FLIGHT_MAX) throw new Error('too many questions are open');
     if (url !== this.#url || this.#channel?.isOpen === false) this.close();
     this.#url = url;
     const channel = (this.#channel ??= this.#openChannel(url));
     this.#open++;
     try {
-      return await channel.ask(ASK_METHOD, question, ANSWER_MS_MAX);
+      return await channel.ask(ASK_METHOD, question, RESPONSE_MS_MAX);
     } catch (error) {
       if (channel === this.#channel) this.close();
       throw error;

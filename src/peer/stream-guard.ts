@@ -7,7 +7,7 @@ import { type PeerHello, ProtocolError, raftId } from '../codec/index.ts';
 import type { MemberId, Message } from '../raft/index.ts';
 import type { CallContext, DuplexStream } from '../wire/index.ts';
 import { envelopeProblem, exclusionEnd, helloProblem, type Identity } from './hello.ts';
-import type { Complaints } from './log-throttle.ts';
+import type { LogThrottle } from './log-throttle.ts';
 import type { PeerObserver } from './observer.ts';
 import type { PeerGreeting, PeerReceiver } from './transport.ts';
 
@@ -16,7 +16,7 @@ export interface StreamGuardOptions {
   readonly stream: DuplexStream;
   readonly call: CallContext;
   readonly logger: Logger;
-  readonly complaints: Complaints;
+  readonly logThrottle: LogThrottle;
   readonly observer: PeerObserver;
   readonly receiver: Pick<PeerReceiver, 'excludes'>;
   readonly met: (peer: PeerGreeting) => void;
@@ -98,10 +98,10 @@ export class StreamGuard {
   }
 
   #refuse(problem: string, peer: MemberId | undefined, code: Status = Status.failedPrecondition): void {
-    const { stream, call, logger, complaints } = this.#options;
+    const { stream, call, logger, logThrottle } = this.#options;
     // Without the port, which changes with each connection.
     const address = call.peer.slice(0, call.peer.lastIndexOf(':'));
-    complaints.make(`${peer ?? address}: ${problem}`, () =>
+    logThrottle.make(`${peer ?? address}: ${problem}`, () =>
       logger.warn('refused the stream of a peer', { peer, address, error: problem }),
     );
     stream.end({ code, message: problem });

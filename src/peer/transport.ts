@@ -41,7 +41,7 @@ export interface PeerTransport {
    */
   sendSnapshot(message: MessageOf<'installSnapshot'>, snapshot: OutgoingSnapshot): Promise<void>;
   /**
-   * Asks a peer a small question. Rejects with an Error if there is no answer within ANSWER_MS_MAX; the peer may have
+   * Asks a peer a small question. Rejects with an Error if there is no answer within RESPONSE_MS_MAX; the peer may have
    * received the question. Does not wait behind messages.
    */
   ask(to: MemberId, question: Bytes): Promise<Bytes>;
@@ -68,7 +68,7 @@ export interface PeerReceiver {
   /** A member of this cluster has connected, and states its peer URLs. Must not throw. */
   met?(peer: PeerAddress): void;
   /**
-   * The connection to a peer was closed or refused, as when its process has ended. A peer that is only silent is not
+   * The connection to a peer was closed or rejected, as when its process has ended. A peer that is only silent is not
    * down. Called with false when it is connected again, or no peer any more. Must not throw.
    */
   reportDown?(peer: MemberId, isDown: boolean): void;
@@ -82,8 +82,8 @@ export interface PeerReceiver {
   /** A peer says that this member is excluded. Called at each attempt to reach it. Must not throw. */
   excluded?(why: Exclusion): void;
   /**
-   * Takes a snapshot's chunks, at its own pace. The loop over them throws if they are incomplete or damaged; only after
-   * its normal end does the message count. The receiver hands the message to Raft. Rejects to refuse the snapshot, and
+   * Takes a snapshot's chunks, at its own pace. The loop over them throws if they are incomplete or corrupt; only after
+   * its normal end does the message count. The receiver hands the message to Raft. Rejects to reject the snapshot, and
    * the sender gets the error's text. Several may arrive at once (SNAPSHOTS_RECEIVED_AT_ONCE_MAX): from the leader, and
    * from a deposed one that does not know it yet.
    */

@@ -19,12 +19,12 @@
  * configuration that it was planned for:
  *
  *     voters 1 2 3, learner 4   4 shall become a voter: planned
- *     voters 1 2 3              4 has been removed meanwhile, and would return as a voter that never answers: refused
+ *     voters 1 2 3              4 has been removed meanwhile, and would return as a voter that never answers: rejected
  */
 
 import { type Configuration, isJoint, isSame } from './configuration.ts';
 import type { MemberId } from './member-id.ts';
-import type { Refusal } from './rejection.ts';
+import type { Rejection } from './rejection.ts';
 
 /** One step. A promotion is addVoter of a learner, a demotion addLearner of a voter; removing takes either. */
 export interface MemberChange {
@@ -49,11 +49,11 @@ export type ConfigurationChange =
 
 export type ChangeResult =
   | { readonly ok: true; readonly configuration: Configuration }
-  | { readonly ok: false; readonly reason: Refusal };
+  | { readonly ok: false; readonly reason: Rejection };
 
-const refused = (reason: Refusal): ChangeResult => ({ ok: false, reason });
+const refused = (reason: Rejection): ChangeResult => ({ ok: false, reason });
 
-/** The configuration that `change` makes of `current`, or why it is refused. Does not modify `current`. */
+/** The configuration that `change` makes of `current`, or why it is rejected. Does not modify `current`. */
 export function configurationAfter(current: Configuration, change: ConfigurationChange): ChangeResult {
   if (change.kind === 'leaveJoint') {
     return isJoint(current) ? { ok: true, configuration: afterJoint(current) } : refused('notJoint');

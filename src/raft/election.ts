@@ -3,7 +3,7 @@
  *
  *     follower --timeout--> preCandidate --a quorum would vote--> candidate --a quorum voted--> leader
  *        ^                       |                                    |
- *        +-----------------------+------- refused, or a leader -------+
+ *        +-----------------------+------- rejected, or a leader -------+
  *
  * A pre-vote changes nothing on any member. So a member that was cut off cannot raise the term by campaigning alone. A
  * voter that hears from a leader ignores both kinds of request, unless the leader itself has asked for the election

@@ -14,17 +14,17 @@ export { LIMITS_DEFAULT, type Limits } from './limits.ts';
 export type { MemberId } from './member-id.ts';
 export {
   addressed,
+  type LeaderVerdict,
   type Message,
   type MessageBody,
   type MessageOf,
   type Proposal,
-  type ProposeAnswer,
-  type Ticket,
+  type RequestId,
 } from './message.ts';
 export type { ProgressState } from './progress.ts';
 export type { ProposeResult } from './proposal.ts';
 export { bootstrapped, JOINING, Raft } from './raft.ts';
 export type * from './ready.ts';
-export { REFUSALS, type Refusal } from './rejection.ts';
+export { REJECTIONS, type Rejection } from './rejection.ts';
 export type { RaftOptions } from './state.ts';
 export type { TransferResult } from './transfer.ts';

@@ -12,7 +12,7 @@ export interface Limits {
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
   /**
-   * Proposals in the leader's log that are not committed. When reached, further ones are refused
+   * Proposals in the leader's log that are not committed. When reached, further ones are rejected
    * ('tooManyUncommitted').
    */
   readonly uncommittedBytesMax: number;
@@ -26,9 +26,9 @@ export interface Limits {
   readonly committedBytesMax: number;
   /** Entries handed out and not reported as applied. When reached, no more are handed out. */
   readonly applyingBytesMax: number;
-  /** Reads waiting at the leader, or for the leader's answer. When reached, further ones are refused. */
+  /** Reads waiting at the leader, or for the leader's answer. When reached, further ones are rejected. */
   readonly readsWaitingMax: number;
-  /** Forwarded proposals without an answer. When reached, further ones are refused ('tooManyForwarded'). */
+  /** Forwarded proposals without an answer. When reached, further ones are rejected ('tooManyForwarded'). */
   readonly forwardsWaitingMax: number;
 }
 

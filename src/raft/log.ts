@@ -121,7 +121,7 @@ export class Log {
    * that has `term` at `index` (the last paragraph of 3.5). Terms never decrease along a log, so whole terms are
    * skipped at once.
    *
-   *     leader    1 1 1 5 5 5 5          append after 7 (term 5). Refused: at most 7, term at most 5 -> 6, term 3
+   *     leader    1 1 1 5 5 5 5          append after 7 (term 5). Rejected: at most 7, term at most 5 -> 6, term 3
    *     follower  1 1 1 3 3 3            Leader: at most 6, term at most 3 -> 3, term 1. The probe after 3 succeeds.
    *
    * Entries below the offset are unknown. Then the answer is `index` itself if that is below, or else the offset.

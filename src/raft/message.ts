@@ -9,10 +9,10 @@ import type { Bytes } from '../base/index.ts';
 import type { ConfigurationChange } from './conf-change.ts';
 import type { Entry, SnapshotMark } from './entry.ts';
 import type { MemberId } from './member-id.ts';
-import type { Refusal } from './rejection.ts';
+import type { Rejection } from './rejection.ts';
 
 /** Identifies a forwarded proposal or a read until it is answered. A restarted member begins with other tickets. */
-export type Ticket = number;
+export type RequestId = number;
 
 /**
  * Asks for a vote (3.4), or, as a pre-vote, whether it would be given (9.6). The term of a pre-vote is the one to come.
@@ -25,7 +25,7 @@ export interface RequestVote {
   readonly transfer: boolean;
 }
 
-/** A granted pre-vote has the term that it was asked for; a refusal has the voter's own. */
+/** A granted pre-vote has the term that it was asked for; a rejection has the voter's own. */
 export interface RequestVoteResponse {
   readonly kind: 'requestVoteResponse' | 'requestPreVoteResponse';
   readonly granted: boolean;
@@ -47,7 +47,7 @@ export interface AppendEntriesAccepted {
   readonly kind: 'appendEntriesAccepted';
   readonly index: number;
   /** Nobody at the sender waits for the commit index: it may come later. The sender's owner sets this. */
-  patient?: boolean;
+  lazyCommit?: boolean;
 }
 
 /**
@@ -101,31 +101,31 @@ export type Proposal =
 /** Proposals on their way to the leader. */
 export interface Propose {
   readonly kind: 'propose';
-  readonly ticket: Ticket;
+  readonly requestId: RequestId;
   readonly proposals: readonly Proposal[];
 }
 
-/** The position of the first proposal, which the others follow, or why all were refused. */
-export type ProposeAnswer =
+/** The position of the first proposal, which the others follow, or why all were rejected. */
+export type LeaderVerdict =
   | { readonly kind: 'appended'; readonly index: number; readonly term: number }
-  | { readonly kind: 'refused'; readonly reason: Refusal };
+  | { readonly kind: 'refused'; readonly reason: Rejection };
 
 export interface ProposeResponse {
   readonly kind: 'proposeResponse';
-  readonly ticket: Ticket;
-  readonly answer: ProposeAnswer;
+  readonly requestId: RequestId;
+  readonly answer: LeaderVerdict;
 }
 
 /** Asks the leader for a read index (6.4). */
 export interface ReadIndex {
   readonly kind: 'readIndex';
-  readonly ticket: Ticket;
+  readonly requestId: RequestId;
 }
 
-/** Once the receiver has applied `index`, it may serve the read. Undefined: refused, ask again. */
+/** Once the receiver has applied `index`, it may serve the read. Undefined: rejected, ask again. */
 export interface ReadIndexResponse {
   readonly kind: 'readIndexResponse';
-  readonly ticket: Ticket;
+  readonly requestId: RequestId;
   readonly index: number | undefined;
 }
 

@@ -31,9 +31,9 @@ export class Progress {
   /** A message is owed even if there is nothing new to say: its answer will show whether something was lost. */
   owed = false;
   /** The last commit index that an append has brought to the member. */
-  commitTold = 0;
+  commitSent = 0;
   /** Its last answer was patient, and it has asked for nothing since. */
-  patient = false;
+  lazyCommit = false;
   /** Whether it was heard of since the last check of the quorum. True for a new member. */
   active = true;
   /**
@@ -83,7 +83,7 @@ export class Progress {
   /** An append went out with entries up to `lastIndex` (the index before `next` if it had none). */
   sent(lastIndex: number, bytes: number, commit: number): void {
     this.owed = false;
-    this.commitTold = commit;
+    this.commitSent = commit;
     if (this.state === 'probe') {
       this.waiting = true;
     } else if (lastIndex >= this.next) {
@@ -113,7 +113,7 @@ export class Progress {
   }
 
   /**
-   * The member has refused an append after `prevIndex`. The logs agree up to `agreeIndex` at most. Refusals may come
+   * The member has rejected an append after `prevIndex`. The logs agree up to `agreeIndex` at most. Rejections may come
    * late or twice; one without news changes nothing.
    */
   rejected(prevIndex: number, agreeIndex: number): void {

@@ -1,26 +1,26 @@
 /**
- * How an entry gets into the log (thesis 3.5, 6.2): the leader appends or refuses it; another member forwards it.
+ * How an entry gets into the log (thesis 3.5, 6.2): the leader appends or rejects it; another member forwards it.
  *
  *     propose -> appended at (index, term)   it will be applied there, or an entry of a later term in its place
  *             -> forwarded, ticket           Ready.proposals has the leader's answer, or says that it is unknown
- *             -> refused                     it is in no log and never will be
+ *             -> rejected                     it is in no log and never will be
  */
 
 import { type ConfigurationChange, configurationAfter } from './conf-change.ts';
 import type { Configuration } from './configuration.ts';
 import { entryBytes } from './entry.ts';
-import type { MessageOf, Proposal, ProposeAnswer, Ticket } from './message.ts';
+import type { LeaderVerdict, MessageOf, Proposal, RequestId } from './message.ts';
 import { majority } from './quorum.ts';
-import type { Refusal } from './rejection.ts';
+import type { Rejection } from './rejection.ts';
 import { appendOwn, type EntryContent, hurry } from './replication.ts';
 import type { Leadership, RaftState } from './state.ts';
 
-export type ProposeResult = ProposeAnswer | { readonly kind: 'forwarded'; readonly ticket: Ticket };
+export type ProposeResult = LeaderVerdict | { readonly kind: 'forwarded'; readonly requestId: RequestId };
 
 /** A learner may become a voter when it has this share of the leader's log. */
 const READY_FRACTION = 0.9;
 
-const refused = (reason: Refusal): ProposeAnswer => ({ kind: 'refused', reason });
+const refused = (reason: Rejection): LeaderVerdict => ({ kind: 'refused', reason });
 
 /** Proposes on this member, whatever its role. A change of configuration must be alone. */
 export function propose(state: RaftState, proposals: readonly Proposal[]): ProposeResult {
@@ -28,15 +28,15 @@ export function propose(state: RaftState, proposals: readonly Proposal[]): Propo
   if (standing.role === 'leader') return proposeAsLeader(state, standing, proposals);
   if (leader === undefined) return refused('noLeader');
   if (state.forwardedProposals.size >= state.limits.forwardsWaitingMax) return refused('tooManyForwarded');
-  const ticket = state.nextTicket();
-  state.noteForwarded(state.forwardedProposals, ticket);
-  state.send(leader, { kind: 'propose', ticket, proposals });
-  return { kind: 'forwarded', ticket };
+  const requestId = state.nextRequestId();
+  state.noteForwarded(state.forwardedProposals, requestId);
+  state.send(leader, { kind: 'propose', requestId, proposals });
+  return { kind: 'forwarded', requestId };
 }
 
 /**
  * A member has forwarded proposals to the leader of its term. They are not forwarded again: a member that is not this
- * leader refuses them, even if it leads a later term. So a proposal that was sent in a term is in the log in that term
+ * leader rejects them, even if it leads a later term. So a proposal that was sent in a term is in the log in that term
  * or never, and its sender can tell when it is lost.
  */
 export function onPropose(state: RaftState, message: MessageOf<'propose'>): void {
@@ -44,15 +44,15 @@ export function onPropose(state: RaftState, message: MessageOf<'propose'>): void
   const isMeant = standing.role === 'leader' && message.term === term;
   if (isMeant) hurry(standing, message.from);
   const answer = isMeant ? proposeAsLeader(state, standing, message.proposals) : refused('noLeader');
-  state.send(message.from, { kind: 'proposeResponse', ticket: message.ticket, answer });
+  state.send(message.from, { kind: 'proposeResponse', requestId: message.requestId, answer });
 }
 
 export function onProposeResponse(state: RaftState, message: MessageOf<'proposeResponse'>): void {
-  const { ticket, answer } = message;
-  if (state.forwardedProposals.delete(ticket)) state.proposals.push({ ticket, answer });
+  const { requestId, answer } = message;
+  if (state.forwardedProposals.delete(requestId)) state.proposals.push({ requestId, answer });
 }
 
-function proposeAsLeader(state: RaftState, leadership: Leadership, proposals: readonly Proposal[]): ProposeAnswer {
+function proposeAsLeader(state: RaftState, leadership: Leadership, proposals: readonly Proposal[]): LeaderVerdict {
   if (leadership.transfer !== undefined) return refused('transferring');
   const contents: EntryContent[] = [];
   for (const proposal of proposals) {

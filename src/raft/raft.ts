@@ -30,7 +30,7 @@ import {
 } from './election.ts';
 import { onAppendEntries, onHeartbeat, onInstallSnapshot } from './follower.ts';
 import type { MemberId } from './member-id.ts';
-import type { Message, MessageOf, Proposal, Ticket } from './message.ts';
+import type { Message, MessageOf, Proposal, RequestId } from './message.ts';
 import { onPropose, onProposeResponse, type ProposeResult, propose } from './proposal.ts';
 import type { Ready, SoftState, Status, Stored, Write } from './ready.ts';
 import {
@@ -116,7 +116,7 @@ export class Raft {
     return this.#state.standing.role === 'leader';
   }
 
-  /** Whether it leads and is handing over leadership. Proposals are refused meanwhile. */
+  /** Whether it leads and is handing over leadership. Proposals are rejected meanwhile. */
   get isTransferring(): boolean {
     const { standing } = this.#state;
     return standing.role === 'leader' && standing.transfer !== undefined;
@@ -160,7 +160,7 @@ export class Raft {
     if (isVoteRequest(message) && ignoresVote(state, message)) return;
     if (message.term > state.term) {
       if (raisesTerm(message)) state.becomeFollower(message.term, undefined);
-    } else if (message.term < state.term && this.#refusesStale(message)) {
+    } else if (message.term < state.term && this.#rejectsStale(message)) {
       return;
     }
     this.#dispatch(message);
@@ -179,18 +179,18 @@ export class Raft {
   }
 
   /**
-   * Asks for a read index (6.4). The answer is in Ready.reads, under this ticket. Undefined: refused, because there is
+   * Asks for a read index (6.4). The answer is in Ready.reads, under this ticket. Undefined: rejected, because there is
    * no leader or too many reads wait.
    */
-  readIndex(): Ticket | undefined {
+  readIndex(): RequestId | undefined {
     const state = this.#state;
     const { standing, leader } = state;
-    const ticket = state.nextTicket();
-    if (standing.role === 'leader') return standing.reads.add({ from: state.id, ticket }) ? ticket : undefined;
+    const requestId = state.nextRequestId();
+    if (standing.role === 'leader') return standing.reads.add({ from: state.id, requestId }) ? requestId : undefined;
     if (leader === undefined || state.forwardedReads.size >= state.limits.readsWaitingMax) return undefined;
-    state.noteForwarded(state.forwardedReads, ticket);
-    state.send(leader, { kind: 'readIndex', ticket });
-    return ticket;
+    state.noteForwarded(state.forwardedReads, requestId);
+    state.send(leader, { kind: 'readIndex', requestId });
+    return requestId;
   }
 
   /** Asks `target` to lead (3.10). Ready.softState shows whether it does. */
@@ -229,7 +229,7 @@ export class Raft {
 
   /**
    * Whether the last commit waits for entries that take it along, because nobody at some members waits for it. If none
-   * come soon, tellCommit must be called.
+   * come soon, sendCommit must be called.
    */
   get owesCommit(): boolean {
     const { standing } = this.#state;
@@ -237,7 +237,7 @@ export class Raft {
   }
 
   /** Lets every member hear of the commits up to `index`. */
-  tellCommit(index: number): void {
+  sendCommit(index: number): void {
     const { standing } = this.#state;
     if (standing.role === 'leader') standing.commitDue = index;
   }
@@ -254,7 +254,7 @@ export class Raft {
     if (standing.role === 'leader') onSnapshotReport(standing, to, arrived);
   }
 
-  /** The connections to another member are closed or refused, or it can be reached again. Affects only timeouts. */
+  /** The connections to another member are closed or rejected, or it can be reached again. Affects only timeouts. */
   reportDown(member: MemberId, isDown: boolean): void {
     if (isDown) this.#state.down.add(member);
     else this.#state.down.delete(member);
@@ -367,7 +367,7 @@ export class Raft {
    * Handles a message of an earlier term. The sender is told the current term if it has to step down or catch up.
    * Requests that only need a leader are still valid. Returns whether the message is done with.
    */
-  #refusesStale(message: Message): boolean {
+  #rejectsStale(message: Message): boolean {
     const state = this.#state;
     switch (message.kind) {
       case 'appendEntries':
@@ -423,8 +423,8 @@ export class Raft {
       case 'proposeResponse':
         return onProposeResponse(state, message);
       case 'readIndexResponse':
-        if (state.forwardedReads.delete(message.ticket)) {
-          state.reads.push({ ticket: message.ticket, index: message.index });
+        if (state.forwardedReads.delete(message.requestId)) {
+          state.reads.push({ requestId: message.requestId, index: message.index });
         }
         return;
       case 'readIndex':
@@ -459,10 +459,10 @@ export class Raft {
   }
 
   /** A member has forwarded a read. */
-  #takeRead({ from, ticket }: MessageOf<'readIndex'>): void {
+  #takeRead({ from, requestId }: MessageOf<'readIndex'>): void {
     const { standing } = this.#state;
-    if (standing.role === 'leader' && standing.reads.add({ from, ticket })) return;
-    this.#state.answerRead(from, ticket, undefined);
+    if (standing.role === 'leader' && standing.reads.add({ from, requestId })) return;
+    this.#state.answerRead(from, requestId, undefined);
   }
 
   /** The leader of this term has sent a message. */

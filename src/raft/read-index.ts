@@ -14,13 +14,13 @@
  */
 
 import type { MemberId } from './member-id.ts';
-import type { Ticket } from './message.ts';
+import type { RequestId } from './message.ts';
 import { quorumIndex, type Voters } from './quorum.ts';
 
 /** The member that has asked: this one, or another one that has forwarded the read. */
 export interface WaitingRead {
   readonly from: MemberId;
-  readonly ticket: Ticket;
+  readonly requestId: RequestId;
 }
 
 /** Reads that share a round, and so an index. */
@@ -40,7 +40,7 @@ export class ReadRounds {
   /** The newest round that each member has confirmed. */
   readonly #confirmed = new Map<MemberId, number>();
 
-  /** At most `readsMax` reads wait at a time; more are refused. */
+  /** At most `readsMax` reads wait at a time; more are rejected. */
   constructor(readsMax: number) {
     this.#readsMax = readsMax;
   }

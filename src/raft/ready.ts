@@ -22,7 +22,7 @@
 import type { Configuration } from './configuration.ts';
 import type { Entry, SnapshotMark } from './entry.ts';
 import type { MemberId } from './member-id.ts';
-import type { Message, ProposeAnswer, Ticket } from './message.ts';
+import type { LeaderVerdict, Message, RequestId } from './message.ts';
 import type { ProgressState } from './progress.ts';
 
 /**
@@ -70,9 +70,9 @@ export interface SoftState {
   readonly leader: MemberId | undefined;
 }
 
-/** A read that may be served once `index` is applied. Undefined: refused; ask again. */
+/** A read that may be served once `index` is applied. Undefined: rejected; ask again. */
 export interface ReadOutcome {
-  readonly ticket: Ticket;
+  readonly requestId: RequestId;
   readonly index: number | undefined;
 }
 
@@ -81,8 +81,8 @@ export interface ReadOutcome {
  * the log.
  */
 export interface ForwardOutcome {
-  readonly ticket: Ticket;
-  readonly answer: ProposeAnswer | { readonly kind: 'unknown' };
+  readonly requestId: RequestId;
+  readonly answer: LeaderVerdict | { readonly kind: 'unknown' };
 }
 
 export interface Ready {

@@ -1,5 +1,5 @@
-/** Why a proposal was refused. Every refusal is definite: the proposal is in no log and never will be. */
-export const REFUSALS = [
+/** Why a proposal was rejected. Every rejection is definite: the proposal is in no log and never will be. */
+export const REJECTIONS = [
   'noLeader',
   'transferring',
   'tooManyUncommitted',
@@ -13,4 +13,4 @@ export const REFUSALS = [
   'invalidChange',
 ] as const;
 
-export type Refusal = (typeof REFUSALS)[number];
+export type Rejection = (typeof REJECTIONS)[number];

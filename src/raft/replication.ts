@@ -88,7 +88,7 @@ export function onAppendEntriesAccepted(
   const { index } = message;
   assert(index <= state.log.lastIndex, `${message.from} accepted ${index}, beyond ${state.log.lastIndex}`);
   progress.active = true;
-  progress.patient = message.patient ?? false;
+  progress.lazyCommit = message.lazyCommit ?? false;
   if (progress.accepted(index)) commitByQuorum(state, leadership);
 }
 
@@ -143,27 +143,28 @@ export function replicate(state: RaftState, leadership: Leadership): void {
     sendHeartbeats(state, leadership);
   }
   for (const batch of reads.takeConfirmed(state.configuration)) {
-    for (const { from, ticket } of batch.reads) {
+    for (const { from, requestId } of batch.reads) {
       hurry(leadership, from);
-      state.answerRead(from, ticket, batch.index);
+      state.answerRead(from, requestId, batch.index);
     }
   }
   for (const [id, progress] of leadership.progress) {
-    if (id !== state.id) sendAppends(state, id, progress, progress.patient ? leadership.commitDue : state.log.commit);
+    if (id !== state.id)
+      sendAppends(state, id, progress, progress.lazyCommit ? leadership.commitDue : state.log.commit);
   }
 }
 
 /** The member waits for the commit index. */
 export function hurry(leadership: Leadership, id: MemberId): void {
   const progress = leadership.progress.get(id);
-  if (progress !== undefined) progress.patient = false;
+  if (progress !== undefined) progress.lazyCommit = false;
 }
 
 /** Whether the last commit is kept from patient members. */
 export function owesCommit({ id, log }: RaftState, leadership: Leadership): boolean {
   if (leadership.commitDue >= log.commit) return false;
-  for (const [member, { patient, commitTold }] of leadership.progress) {
-    if (patient && commitTold < log.commit && member !== id) return true;
+  for (const [member, { lazyCommit, commitSent }] of leadership.progress) {
+    if (lazyCommit && commitSent < log.commit && member !== id) return true;
   }
   return false;
 }
@@ -178,7 +179,7 @@ function sendAppends(state: RaftState, id: MemberId, progress: Progress, commitD
       sendSnapshot(state, id, progress);
       return;
     }
-    if (progress.next > log.lastIndex && !progress.owed && progress.commitTold >= commitDue) return;
+    if (progress.next > log.lastIndex && !progress.owed && progress.commitSent >= commitDue) return;
     const entries = log.slice(progress.next, log.lastIndex, limits.appendBytesMax);
     const quiet = entries.length === 0 && !progress.owed && progress.state === 'replicate';
     state.send(id, { kind: 'appendEntries', prevIndex, prevTerm, entries, commit: log.commit, quiet });

@@ -11,7 +11,7 @@ import type { Entry, SnapshotMark } from './entry.ts';
 import { checkedLimits, type Limits } from './limits.ts';
 import { Log } from './log.ts';
 import type { MemberId } from './member-id.ts';
-import { addressed, type MessageBody, type Ticket } from './message.ts';
+import { addressed, type MessageBody, type RequestId } from './message.ts';
 import { Outbox } from './outbox.ts';
 import type { Progress } from './progress.ts';
 import type { ReadRounds } from './read-index.ts';
@@ -59,14 +59,14 @@ export interface RaftOptions {
   readonly stored: Stored;
   /** The last entry that the owner's state machine has applied. 0 if it is rebuilt from the snapshot and the log. */
   readonly applied: number;
-  /** Refuse changes after which a majority would need voters that are not heard of. Default: false. */
+  /** Reject changes after which a majority would need voters that are not heard of. Default: false. */
   readonly keepsMajority?: boolean;
 }
 
 /** Requests sent to the leader, each with the tick it was sent at, oldest first. */
-type Forwarded = Map<Ticket, number>;
+type Forwarded = Map<RequestId, number>;
 
-const TICKETS_PER_LIFE = 2 ** 20;
+const REQUEST_IDS_PER_START = 2 ** 20;
 
 export class RaftState {
   readonly id: MemberId;
@@ -89,7 +89,7 @@ export class RaftState {
   electionElapsed = 0;
   /** A campaign begins after this many ticks: electionTicks and a random share of it. */
   electionTimeout = 0;
-  /** Members whose connections are closed or refused. */
+  /** Members whose connections are closed or rejected. */
   readonly down: Set<MemberId> = new Set();
 
   /** Collected for the next Ready. */
@@ -100,7 +100,7 @@ export class RaftState {
   readonly forwardedReads: Forwarded = new Map();
   readonly forwardedProposals: Forwarded = new Map();
   #ticks = 0;
-  #ticket: Ticket;
+  #requestId: RequestId;
 
   constructor(options: RaftOptions) {
     const { hardState, snapshot, entries } = options.stored;
@@ -115,7 +115,7 @@ export class RaftState {
     // A write that was torn may leave entries of a later term than the hard state's. No vote of that term was promised.
     this.term = Math.max(hardState.term, this.log.lastTerm);
     this.vote = this.term === hardState.term ? hardState.vote : undefined;
-    this.#ticket = this.#prng.next() * TICKETS_PER_LIFE;
+    this.#requestId = this.#prng.next() * REQUEST_IDS_PER_START;
     this.resetElectionTimer();
   }
 
@@ -167,7 +167,7 @@ export class RaftState {
     this.setLeader(leader);
     this.resetElectionTimer();
     if (before.role !== 'leader') return;
-    for (const read of before.reads.all()) this.answerRead(read.from, read.ticket, undefined);
+    for (const read of before.reads.all()) this.answerRead(read.from, read.requestId, undefined);
   }
 
   /** In a new term, no vote is given yet. */
@@ -213,18 +213,18 @@ export class RaftState {
     this.snapshot = mark;
   }
 
-  answerRead(to: MemberId, ticket: Ticket, index: number | undefined): void {
-    if (to === this.id) this.reads.push({ ticket, index });
-    else this.send(to, { kind: 'readIndexResponse', ticket, index });
+  answerRead(to: MemberId, requestId: RequestId, index: number | undefined): void {
+    if (to === this.id) this.reads.push({ requestId, index });
+    else this.send(to, { kind: 'readIndexResponse', requestId, index });
   }
 
-  nextTicket(): Ticket {
-    return this.#ticket++;
+  nextRequestId(): RequestId {
+    return this.#requestId++;
   }
 
   /** Records a request to the leader. */
-  noteForwarded(forwarded: Forwarded, ticket: Ticket): void {
-    forwarded.set(ticket, this.#ticks);
+  noteForwarded(forwarded: Forwarded, requestId: RequestId): void {
+    forwarded.set(requestId, this.#ticks);
   }
 
   /** Gives up requests that are older than an election timeout: they or their answers were lost. Called each tick. */
@@ -235,15 +235,15 @@ export class RaftState {
 
   /** Gives up every request to the leader that was sent at tick `until` or before. */
   giveUpForwarded(until: number = this.#ticks): void {
-    for (const [ticket, at] of this.forwardedReads) {
+    for (const [requestId, at] of this.forwardedReads) {
       if (at > until) break;
-      this.forwardedReads.delete(ticket);
-      this.reads.push({ ticket, index: undefined });
+      this.forwardedReads.delete(requestId);
+      this.reads.push({ requestId, index: undefined });
     }
-    for (const [ticket, at] of this.forwardedProposals) {
+    for (const [requestId, at] of this.forwardedProposals) {
       if (at > until) break;
-      this.forwardedProposals.delete(ticket);
-      this.proposals.push({ ticket, answer: { kind: 'unknown' } });
+      this.forwardedProposals.delete(requestId);
+      this.proposals.push({ requestId, answer: { kind: 'unknown' } });
     }
   }
 }

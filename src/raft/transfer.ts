@@ -13,7 +13,7 @@ import type { MemberId } from './member-id.ts';
 import type { Leadership, RaftState } from './state.ts';
 
 /**
- * Begun here, or forwarded to the leader. Or refused: there is no leader, the target has no vote, or it leads already.
+ * Begun here, or forwarded to the leader. Or rejected: there is no leader, the target has no vote, or it leads already.
  */
 export type TransferResult = 'begun' | 'forwarded' | 'noLeader' | 'notVoter' | 'isLeader';
 

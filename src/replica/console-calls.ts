@@ -13,7 +13,7 @@ import {
   type FoundKey,
   firstKeysIn,
   followersOf,
-  type JsonAnswer,
+  type JsonHandler,
   leasesAsked,
   methodFor,
   prefixOf,
@@ -21,15 +21,15 @@ import {
   uint64Of,
   watchersOf,
 } from '../rpc/index.ts';
-import { WATCH_DELAY_BOUNDS_MS } from '../watch/index.ts';
+import { WATCH_LATENCY_BOUNDS_MS } from '../watch/index.ts';
 import { type CallContext, CallError } from '../wire/index.ts';
-import { Permits } from './auth/authorizer.ts';
+import { ReplicaAuthorizer } from './auth/authorizer.ts';
 import type { Replica } from './replica.ts';
 import { leasesOfEtcd } from './upstream/etcd-leases.ts';
 import { decodeRangeAnswer, encodeRangeRequest } from './upstream/messages.ts';
 import { RANGE_METHOD, type Upstream } from './upstream/upstream.ts';
 
-export interface ReplicaAnswersOptions {
+export interface ReplicaConsoleOptions {
   readonly replica: Replica;
   readonly upstream: Upstream;
   readonly clock: Clock;
@@ -45,10 +45,10 @@ const ALARM = /memberID:(\d+) alarm:(NOSPACE|CORRUPT)/g;
 
 type Json = Readonly<Record<string, unknown>>;
 
-export function replicaAnswers(options: ReplicaAnswersOptions): ReadonlyMap<string, JsonAnswer> {
+export function replicaConsoleCalls(options: ReplicaConsoleOptions): ReadonlyMap<string, JsonHandler> {
   const { clock, replica, upstream } = options;
-  const permits = new Permits(replica.rights, upstream);
-  return new Map<string, JsonAnswer>([
+  const permits = new ReplicaAuthorizer(replica.rights, upstream);
+  return new Map<string, JsonHandler>([
     ['cluster', (_fields, call) => clusterAsSeen(options, call)],
     ['leases', (fields, call) => leasesAsSeen(options, fields, call)],
     [
@@ -70,7 +70,7 @@ export function replicaAnswers(options: ReplicaAnswersOptions): ReadonlyMap<stri
   ]);
 }
 
-async function clusterAsSeen(options: ReplicaAnswersOptions, call: CallContext): Promise<Json> {
+async function clusterAsSeen(options: ReplicaConsoleOptions, call: CallContext): Promise<Json> {
   const { clock, isReadOnly, replica } = options;
   const { member, state, watchable } = replica;
   const id = member.memberId.toString(16);
@@ -93,7 +93,7 @@ async function clusterAsSeen(options: ReplicaAnswersOptions, call: CallContext):
 }
 
 /** The cluster without this replica. */
-async function upstreamAsSeen(options: ReplicaAnswersOptions, call: CallContext): Promise<Json> {
+async function upstreamAsSeen(options: ReplicaConsoleOptions, call: CallContext): Promise<Json> {
   const { replica, upstream } = options;
   const { member, rights } = replica;
   const here = {
@@ -103,7 +103,7 @@ async function upstreamAsSeen(options: ReplicaAnswersOptions, call: CallContext)
     revision: member.revision,
     hasAuth: rights.isOn,
     user: '',
-    delayBoundsMs: WATCH_DELAY_BOUNDS_MS,
+    delayBoundsMs: WATCH_LATENCY_BOUNDS_MS,
     members: [],
   };
   if (rights.isOn && upstream.identity.tokenOf(call) === '') throw new RequestError('userEmpty');
@@ -134,7 +134,7 @@ async function etcdAsSeen(upstream: Upstream, call: CallContext): Promise<Json> 
 }
 
 async function leasesAsSeen(
-  { clock, upstream }: ReplicaAnswersOptions,
+  { clock, upstream }: ReplicaConsoleOptions,
   fields: Json,
   call: CallContext,
 ): Promise<unknown> {
@@ -145,7 +145,7 @@ async function leasesAsSeen(
 
 /** For keys that are not copied. */
 async function childrenUpstream(
-  { clock, upstream }: ReplicaAnswersOptions,
+  { clock, upstream }: ReplicaConsoleOptions,
   fields: Json,
   call: CallContext,
 ): Promise<unknown> {

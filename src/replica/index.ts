@@ -1,7 +1,7 @@
 /** A copy of another cluster without a vote. Start at replica.ts; follower.ts keeps the copy up to date. */
 
-export { replicaAnswers } from './console-calls.ts';
-export { HeldKeys } from './copy/copied-keys.ts';
+export { replicaConsoleCalls } from './console-calls.ts';
+export { CopiedKeys } from './copy/copied-keys.ts';
 export { copyForEtcd } from './copy/copy-for-etcd.ts';
 export { OtherHistoryError } from './copy/replicator.ts';
 export * from './replica.ts';

@@ -1,6 +1,6 @@
 /**
  * Makes the replica look like a member to the services. It can only read. Calls that need a vote or the log are
- * forwarded to the upstream before they get here; any that do get here are refused.
+ * forwarded to the upstream before they get here; any that do get here are rejected.
  */
 
 import { AuthStore } from '../auth/index.ts';
@@ -8,9 +8,9 @@ import { type Clock, RequestError } from '../base/index.ts';
 import { Leases } from '../lease/index.ts';
 import type { RangeOperation, RangeResult, TxnOperation, TxnResult } from '../mvcc/index.ts';
 import {
+  AuthTracker,
   type ClusterMember,
   type HashAt,
-  Identification,
   type LeaseAccess,
   type Member,
   type MemberStatus,
@@ -20,12 +20,12 @@ import {
   type SavedSnapshot,
 } from '../node/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
-import type { Rights } from './auth/permissions.ts';
+import type { UpstreamPermissions } from './auth/permissions.ts';
 import type { CopiedState } from './copy/copied-state.ts';
 import type { CopyDisk } from './copy/copy-disk.ts';
 import type { Lag } from './copy/lag.ts';
-import type { Arrivals } from './copy/revision-waiters.ts';
-import type { Questions } from './upstream/revision-requests.ts';
+import type { RevisionWaiters } from './copy/revision-waiters.ts';
+import type { RevisionRequests } from './upstream/revision-requests.ts';
 import type { Upstream } from './upstream/upstream.ts';
 
 export interface ReplicaMemberOptions {
@@ -34,12 +34,12 @@ export interface ReplicaMemberOptions {
   readonly clock: Clock;
   readonly state: CopiedState;
   readonly watchable: WatchableStore;
-  readonly arrivals: Arrivals;
-  readonly questions: Questions;
+  readonly revisionWaiters: RevisionWaiters;
+  readonly questions: RevisionRequests;
   readonly lag: Lag;
   readonly upstream: Pick<Upstream, 'leader' | 'link'>;
   readonly disk: CopyDisk;
-  readonly rights: Rights;
+  readonly rights: UpstreamPermissions;
 }
 
 const refused = (): Promise<never> => Promise.reject(new RequestError('notCapable'));
@@ -50,8 +50,8 @@ export class ReplicaMember implements Member {
   readonly isLearner = false;
   /** Always off: permissions.ts asks the upstream what a caller may see. */
   readonly auth: AuthStore = new AuthStore({ getState: () => undefined, putState: () => undefined });
-  readonly upstreamAuth: Pick<Rights, 'isOn'>;
-  readonly identification: Identification;
+  readonly upstreamAuth: Pick<UpstreamPermissions, 'isOn'>;
+  readonly authTracker: AuthTracker;
   readonly changes: MembershipChanges = {
     add: refused,
     remove: refused,
@@ -81,7 +81,7 @@ export class ReplicaMember implements Member {
     this.clusterId = options.clusterId;
     this.memberId = options.memberId;
     this.watchable = options.watchable;
-    this.identification = new Identification(clock, 0, () => this.auth);
+    this.authTracker = new AuthTracker(clock, 0, () => this.auth);
     const readIndex = async (): Promise<number> => {
       const header = await questions.ask();
       lag.heard(header);
@@ -91,7 +91,7 @@ export class ReplicaMember implements Member {
       clock,
       state: options.state,
       log: { readIndex },
-      applier: options.arrivals,
+      applier: options.revisionWaiters,
       observe: () => undefined,
     });
   }

@@ -4,7 +4,6 @@ import { type Bytes, type Clock, InvariantError, type KeyRange, type Prng, Reque
 import { decodeTxn } from '../codec/index.ts';
 import { mayWrite } from '../mvcc/index.ts';
 import {
-  able,
   Callers,
   healthMethods,
   kvMethods,
@@ -14,9 +13,10 @@ import {
   type SentObserver,
   type ServingState,
   watchMethod,
+  withPreconditions,
 } from '../rpc/index.ts';
 import type { Method, Methods } from '../wire/index.ts';
-import { Permits, rangeIn, rangesInTxn } from './auth/authorizer.ts';
+import { ReplicaAuthorizer, rangeIn, rangesInTxn } from './auth/authorizer.ts';
 import type { Replica } from './replica.ts';
 import { SplitWatch, type SplitWatchOptions } from './split-watch.ts';
 import { type ForwardOptions, forwarded } from './upstream/forward.ts';
@@ -50,15 +50,15 @@ const ELECTION_MS = 1000;
 
 export function replicaMethods(options: ReplicaMethodsOptions): Methods {
   const { replica, upstream, clock } = options;
-  const { member, watchable, arrivals } = replica;
+  const { member, watchable, revisionWaiters } = replica;
   const callers = new Callers({ member, clock, jwt: undefined, usesCertificates: false });
   const forwarding: ForwardOptions = {
     link: upstream.link,
     identity: upstream.identity,
-    reached: (revision) => arrivals.reached(revision),
+    reached: (revision) => revisionWaiters.reached(revision),
     compacted: () => replica.compactAsUpstream(),
   };
-  const permits = new Permits(replica.rights, upstream);
+  const permits = new ReplicaAuthorizer(replica.rights, upstream);
   const methods = new Map<string, Method>();
   for (const [name, { kind }] of METHOD_TABLE) methods.set(name, forwarded(forwarding, name, kind));
   const leaderBound = new LeaderBound(clock, ELECTION_MS, () => member.leader !== 0n);
@@ -82,10 +82,11 @@ export function replicaMethods(options: ReplicaMethodsOptions): Methods {
   methods.set(TXN, eitherWay(permits.reading(existing(here, TXN), rangesInTxn), existing(methods, TXN), isTxnHere));
   const watch = watchMethod({ ...options, watchable, header: member, member, callers, permitOf: permits.permitOf });
   const watchHere = permits.watching(watch);
-  const reached = (revision: number): Promise<void> => arrivals.reached(revision);
+  const reached = (revision: number): Promise<void> => revisionWaiters.reached(revision);
   const watchAnywhere = (): Method => splitWatch(watchHere, existing(methods, WATCH), { holds, reached });
   methods.set(WATCH, keys.isEverything ? watchHere : watchAnywhere());
-  for (const name of [...READS, WATCH]) methods.set(name, able({ member }, leaderBound, name, existing(methods, name)));
+  for (const name of [...READS, WATCH])
+    methods.set(name, withPreconditions({ member }, leaderBound, name, existing(methods, name)));
   for (const [name, method] of healthMethods(options.serving)) methods.set(name, method);
   return methods;
 }

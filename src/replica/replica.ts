@@ -9,24 +9,24 @@
 
 import { bytesOf, type Clock, keyOf, type Logger, SERVER_VERSION, Status } from '../base/index.ts';
 import { Compactor, pause } from '../node/index.ts';
-import type { Complaints } from '../peer/index.ts';
+import type { LogThrottle } from '../peer/index.ts';
 import type { BackendOptions, Disk, Tables } from '../storage/index.ts';
 import { WatchableStore } from '../watch/index.ts';
 import { CallError } from '../wire/index.ts';
-import { Rights } from './auth/permissions.ts';
-import { CompactionNews } from './copy/compaction-tracker.ts';
-import type { HeldKeys } from './copy/copied-keys.ts';
+import { UpstreamPermissions } from './auth/permissions.ts';
+import { CompactionTracker } from './copy/compaction-tracker.ts';
+import type { CopiedKeys } from './copy/copied-keys.ts';
 import { CopiedState } from './copy/copied-state.ts';
 import { CopyDisk } from './copy/copy-disk.ts';
 import { copyState, oldestRevision } from './copy/copy-state.ts';
 import { type Copy, ReplicaDirectory } from './copy/directory.ts';
 import { Lag } from './copy/lag.ts';
-import { Follower } from './copy/replicator.ts';
-import { Arrivals } from './copy/revision-waiters.ts';
+import { Replicator } from './copy/replicator.ts';
+import { RevisionWaiters } from './copy/revision-waiters.ts';
 import { ReplicaMember } from './replica-member.ts';
 import { isAway } from './upstream/link.ts';
-import { Questions } from './upstream/revision-requests.ts';
-import { ANSWER_MS_MAX, RANGE_METHOD, type Upstream } from './upstream/upstream.ts';
+import { RevisionRequests } from './upstream/revision-requests.ts';
+import { RANGE_METHOD, RESPONSE_MS_MAX, type Upstream } from './upstream/upstream.ts';
 import { CompactedUpstreamError } from './upstream/upstream-watch.ts';
 
 /** What the console of the cluster shows about a replica. */
@@ -41,19 +41,19 @@ export interface ReplicaOptions {
   readonly upstream: Upstream;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly complaints: Complaints;
+  readonly logThrottle: LogThrottle;
   readonly disk: Disk;
   readonly tables: Tables;
   /** --data-dir */
   readonly path: string;
   readonly backend: BackendOptions;
   /** The keys that are copied. */
-  readonly keys: HeldKeys;
+  readonly keys: CopiedKeys;
   readonly introduction: Introduction;
   /** The replica's own id, if its directory has none yet. */
   readonly memberId: bigint;
   /** Ignores the copy on disk. */
-  readonly beginsAnew: boolean;
+  readonly restarts: boolean;
   /** Called when the replica cannot go on. It must be stopped then. */
   readonly fatal: (error: Error) => void;
 }
@@ -67,32 +67,32 @@ export class Replica {
   readonly member: ReplicaMember;
   readonly state: CopiedState;
   readonly watchable: WatchableStore;
-  readonly arrivals: Arrivals;
+  readonly revisionWaiters: RevisionWaiters;
   readonly lag: Lag;
-  readonly questions: Questions;
-  readonly rights: Rights;
+  readonly questions: RevisionRequests;
+  readonly rights: UpstreamPermissions;
   readonly #options: ReplicaOptions;
   readonly #directory: ReplicaDirectory;
-  readonly #follower: Follower;
+  readonly #follower: Replicator;
   readonly #compactor: Compactor;
-  readonly #compactions: CompactionNews;
+  readonly #compactions: CompactionTracker;
   #following: Promise<void> = Promise.resolve();
 
   private constructor(options: ReplicaOptions, directory: ReplicaDirectory, state: CopiedState, disk: CopyDisk) {
     const { clock, logger, upstream, fatal } = options;
     const watchable = new WatchableStore(state, clock);
-    const arrivals = new Arrivals(clock, ANSWER_MS_MAX, state.currentRevision);
-    const questions = new Questions(() => upstream.now());
-    const lag = new Lag(clock, () => questions.ask(), arrivals);
-    const parts = { ...options, state, watchable, arrivals, questions, lag };
+    const revisionWaiters = new RevisionWaiters(clock, RESPONSE_MS_MAX, state.currentRevision);
+    const questions = new RevisionRequests(() => upstream.now());
+    const lag = new Lag(clock, () => questions.ask(), revisionWaiters);
+    const parts = { ...options, state, watchable, revisionWaiters, questions, lag };
     this.#options = options;
     this.#directory = directory;
     this.state = state;
     this.watchable = watchable;
-    this.arrivals = arrivals;
+    this.revisionWaiters = revisionWaiters;
     this.lag = lag;
     this.questions = questions;
-    this.rights = new Rights(
+    this.rights = new UpstreamPermissions(
       {
         clock,
         ask: (question, metadata) => upstream.askAs(metadata, RANGE_METHOD, question),
@@ -102,11 +102,11 @@ export class Replica {
       upstream.identity.nobody,
     );
     this.member = new ReplicaMember({ ...parts, disk, rights: this.rights, clusterId: upstream.clusterId });
-    this.#follower = new Follower({
+    this.#follower = new Replicator({
       ...parts,
       introduction: introductionText(this.member.memberId, options.introduction),
       heard: (header) => lag.heard(header),
-      copyAnew: () => this.#copyAnew(),
+      copyAgain: () => this.#copyAgain(),
     });
     this.#compactor = new Compactor({
       clock,
@@ -117,7 +117,7 @@ export class Replica {
       finished: (revision) => logger.debug('finished a compaction', { revision }),
       failed: fatal,
     });
-    this.#compactions = new CompactionNews({
+    this.#compactions = new CompactionTracker({
       ...options,
       compactRevision: () => state.compactRevision,
       compacted: (revision) => this.#compact(revision),
@@ -133,7 +133,7 @@ export class Replica {
     const disk = new CopyDisk(options.path, logger);
     const backend = { ...options.backend, onSpaceChange: (isFull: boolean) => disk.changed(isFull) };
     const directory = await ReplicaDirectory.open({ ...options, backend });
-    const found = await directory.find(({ keys }) => !options.beginsAnew && keys.isSame(options.keys));
+    const found = await directory.find(({ keys }) => !options.restarts && keys.isSame(options.keys));
     if (found !== undefined) upstream.expect(found.origin.clusterId);
     const copy = found ?? (await firstCopy(options, directory));
     await directory.use(copy);
@@ -149,7 +149,7 @@ export class Replica {
   }
 
   /** The keys that are copied. */
-  get keys(): HeldKeys {
+  get keys(): CopiedKeys {
     return this.#options.keys;
   }
 
@@ -174,7 +174,7 @@ export class Replica {
     this.#follower.stop();
     this.#options.upstream.link.close();
     await this.#following;
-    this.arrivals.stop();
+    this.revisionWaiters.stop();
     this.member.stop();
     this.watchable.stop();
     await this.state.backend.close();
@@ -205,7 +205,7 @@ export class Replica {
   }
 
   /** Replaces the copy. Watchers that still need compacted revisions are cancelled. */
-  async #copyAnew(): Promise<void> {
+  async #copyAgain(): Promise<void> {
     const { clock, logger } = this.#options;
     const copy = await makeCopy(this.#options, this.#directory);
     const next = await CopiedState.load(copy.backend, clock);
@@ -213,7 +213,7 @@ export class Replica {
     const old = this.state.replace(next);
     const remembered = this.#rememberAuth();
     this.watchable.restore();
-    this.arrivals.arrived(next.currentRevision);
+    this.revisionWaiters.arrived(next.currentRevision);
     await remembered;
     await old.close();
     await this.#directory.use(copy);

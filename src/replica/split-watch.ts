@@ -89,7 +89,7 @@ export class SplitWatch {
     if (beginsWithEvents(message)) return this.#stream.write(message);
     const { watchId, isCreated, isCanceled, progress } = readWatchAnswer(message);
     if (isCreated) side.creations--;
-    // A refusal has both marks.
+    // A rejection has both marks.
     if (isCreated && !isCanceled) this.#sideOf.set(watchId, side);
     if (isCanceled && !isCreated) this.#forget(side, watchId);
     const isWritable = progress === undefined ? this.#stream.write(message) : this.#progress(side, progress, message);
@@ -145,7 +145,7 @@ export class SplitWatch {
     if (request.kind === 'create') {
       if (this.#cancelling.has(request.watchId)) return false;
       const isHere = this.#options.holds(rangeOf(request.key || '\0', request.rangeEnd));
-      // An id that is in use goes to its side, which refuses it.
+      // An id that is in use goes to its side, which rejects it.
       const side = this.#sideOf.get(request.watchId) ?? (isHere ? this.#here : this.#openUpstream());
       if (this.#sides.some((other) => other !== side && other.creations > 0)) return false;
       this.#lastId = Math.max(this.#lastId + 1, request.watchId < FOLLOWED_ID_MAX ? request.watchId : 0);

@@ -4,7 +4,7 @@
  *
  *     Authenticate    read the user's hash -> compare, in a thread -> log { name, token, revision of the auth store }
  *
- * The logged request is refused if users have changed since that revision, and the comparison is repeated.
+ * The logged request is rejected if users have changed since that revision, and the comparison is repeated.
  *
  * A JWT is not logged: it contains everything.
  */

@@ -7,10 +7,10 @@ import type { Message, Method } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import { decodeMessage, encodeMessage, headerFields, uint64Of } from './message.ts';
 
-/** `promoted` is called after each attempt to promote a learner, with the reason if it was refused. */
+/** `promoted` is called after each attempt to promote a learner, with the reason if it was rejected. */
 export function clusterMethods(
   member: Member,
-  promoted: (refusal: string | undefined) => void = () => undefined,
+  promoted: (rejection: string | undefined) => void = () => undefined,
 ): readonly (readonly [string, Method])[] {
   const unary = (name: string, handler: (member: Member, request: Bytes) => Promise<Message>): [string, Method] => [
     `/etcdserverpb.Cluster/${name}`,

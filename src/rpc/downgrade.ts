@@ -3,9 +3,9 @@
  * possible: neither an older version of this server nor etcd could read the data. So the answer says so before an
  * operator stops a member for it.
  *
- *     VALIDATE, ENABLE   3.6          refused: no older version can take over
- *                        3.5, 3.7     refused as in etcd, which goes back one minor version at a time
- *                        abc          refused: not a version
+ *     VALIDATE, ENABLE   3.6          rejected: no older version can take over
+ *                        3.5, 3.7     rejected as in etcd, which goes back one minor version at a time
+ *                        abc          rejected: not a version
  *     CANCEL                          answered: no downgrade is under way
  */
 
@@ -23,14 +23,14 @@ const [, MAJOR = '', MINOR = ''] = VERSION.exec(CLUSTER_VERSION) ?? [];
 
 export function downgrade(member: Member, request: Bytes): Message {
   const { action, version } = decodeMessage(pb.DowngradeRequest, request);
-  if (action !== pb.DowngradeRequest.DowngradeAction.CANCEL) throw new RequestError(refusalOf(version ?? ''));
+  if (action !== pb.DowngradeRequest.DowngradeAction.CANCEL) throw new RequestError(rejectionOf(version ?? ''));
   return encodeMessage(pb.DowngradeResponse, {
     header: headerFields(headerOf(member)),
     version: `${MAJOR}.${MINOR}`,
   });
 }
 
-function refusalOf(target: string): 'badDowngradeVersion' | 'invalidDowngradeTarget' | 'noDowngrade' {
+function rejectionOf(target: string): 'badDowngradeVersion' | 'invalidDowngradeTarget' | 'noDowngrade' {
   const [whole, major, minor] = VERSION.exec(target) ?? [];
   if (whole === undefined) return 'badDowngradeVersion';
   return major === MAJOR && Number(minor) === Number(MINOR) - 1 ? 'noDowngrade' : 'invalidDowngradeTarget';

@@ -10,7 +10,7 @@
 
 import { type Bytes, type Clock, RequestError, Status } from '../base/index.ts';
 import { decodeLeaseKeepAlive, encodeLeaseResponse, ProtocolError } from '../codec/index.ts';
-import { type Member, nextTurn, Slices } from '../node/index.ts';
+import { type Member, nextTick, Slices } from '../node/index.ts';
 import type { CallContext, CallStatus, DuplexStream } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerOf } from './header.ts';
@@ -93,7 +93,7 @@ export class KeepAliveStream {
 
   async #round(): Promise<void> {
     // Requests that arrive in this turn join the round.
-    await nextTurn(this.#clock);
+    await nextTick(this.#clock);
     const asked = this.#waiting.splice(0, ROUND_LEASES_MAX);
     if (this.#isPaused && this.#waiting.length < WAITING_MAX / 2) {
       this.#isPaused = false;

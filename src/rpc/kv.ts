@@ -153,7 +153,7 @@ class KvService {
   }
 }
 
-/** The result of applying the entry. Throws its error if it was refused. */
+/** The result of applying the entry. Throws its error if it was rejected. */
 function resultOf(outcome: Outcome): Result {
   if (!outcome.ok) throw new RequestError(outcome.error);
   return outcome.result;

@@ -1,5 +1,5 @@
 /**
- * Refuses calls that this member cannot answer: without a leader, where the client requires one, and most calls on a
+ * Rejects calls that this member cannot answer: without a leader, where the client requires one, and most calls on a
  * learner.
  */
 
@@ -8,7 +8,7 @@ import type { Member } from '../node/index.ts';
 import type { CallContext, Method } from '../wire/index.ts';
 import type { LeaderBound } from './leader-bound.ts';
 
-export interface AbleOptions {
+export interface PreconditionOptions {
   readonly member: Pick<Member, 'leader' | 'isLearner'>;
   /** Called for each call, with the API version that the client states (metadata `client-api-version`). */
   readonly called?: ((kind: 'unary' | 'stream', apiVersion: string | undefined) => void) | undefined;
@@ -24,10 +24,15 @@ const SERVED_BY_LEARNERS: ReadonlySet<string> = new Set([
 const wantsLeader = (call: CallContext): boolean => call.metadata.get('hasleader') === 'true';
 
 /**
- * A client may require a leader (metadata `hasleader: true`). Its calls are refused while this member knows of none,
- * and its streams end when that lasts (leader-bound.ts). Also refuses what a learner must not answer.
+ * A client may require a leader (metadata `hasleader: true`). Its calls are rejected while this member knows of none,
+ * and its streams end when that lasts (leader-bound.ts). Also rejects what a learner must not answer.
  */
-export function able({ member, called }: AbleOptions, leaderBound: LeaderBound, name: string, method: Method): Method {
+export function withPreconditions(
+  { member, called }: PreconditionOptions,
+  leaderBound: LeaderBound,
+  name: string,
+  method: Method,
+): Method {
   const kind = method.kind === 'unary' ? 'unary' : 'stream';
   const check = (call: CallContext): void => {
     called?.(kind, call.metadata.get('client-api-version'));

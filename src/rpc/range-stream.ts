@@ -33,7 +33,7 @@ export function rangeStream(options: RangeStreamOptions): ServerStreamHandler {
   return async (request, stream, call) => {
     const operation = decodeRange(request);
     checkRange(operation);
-    refuseUnsupported(operation);
+    rejectUnsupported(operation);
     if (!operation.serializable) await member.readIndex();
     const caller = callers.of(call);
     member.auth.check(caller, 'read', operation.range);
@@ -49,8 +49,8 @@ export function rangeStream(options: RangeStreamOptions): ServerStreamHandler {
   };
 }
 
-/** Refuses an order that is asked for by name, and bounds on revisions, as etcd does. */
-function refuseUnsupported(operation: RangeOperation): void {
+/** Rejects an order that is asked for by name, and bounds on revisions, as etcd does. */
+function rejectUnsupported(operation: RangeOperation): void {
   const { sortOrder, sortTarget, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = operation;
   const isSorted = sortOrder === 'descend' || (sortOrder === 'ascend' && sortTarget !== 'key');
   const isFiltered = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(

@@ -16,7 +16,7 @@ import { LeaderBound } from './leader-bound.ts';
 import { leaseMethods } from './lease.ts';
 import { maintenanceMethods } from './maintenance.ts';
 import { METHOD_TABLE } from './method-table.ts';
-import { able } from './preconditions.ts';
+import { withPreconditions } from './preconditions.ts';
 import { electionMethods } from './recipes/election.ts';
 import { lockMethods } from './recipes/lock.ts';
 
@@ -37,8 +37,8 @@ export interface ServicesOptions {
   readonly watch: Method;
   /** Called for each call, with the API version that the client states (metadata `client-api-version`). */
   readonly called?: (kind: 'unary' | 'stream', apiVersion: string | undefined) => void;
-  /** Called after each attempt to promote a learner, with the reason if it was refused. */
-  readonly promoted?: (refusal: string | undefined) => void;
+  /** Called after each attempt to promote a learner, with the reason if it was rejected. */
+  readonly promoted?: (rejection: string | undefined) => void;
   readonly failpoints?: Failpoints | undefined;
   /** Locks and elections wait for changes in it. */
   readonly watchable: WatchableStore;
@@ -69,7 +69,7 @@ export function services(options: ServicesOptions): Methods {
   for (const [name, method] of electionMethods(member, recipes)) methods.set(name, method);
   const leaderBound = new LeaderBound(options.clock, options.electionMs, () => member.leader !== 0n);
   for (const [name, method] of methods) {
-    methods.set(name, able(options, leaderBound, name, guarded(member, callers, name, method)));
+    methods.set(name, withPreconditions(options, leaderBound, name, guarded(member, callers, name, method)));
   }
   // Health is served with or without a leader.
   for (const [name, method] of healthMethods(options.serving)) methods.set(name, method);

@@ -31,7 +31,7 @@ export class SharedTurn {
     return this.#waiting.length === 0 && this.#clock.now() < this.#until;
   }
 
-  /** Runs `work` in one of the next turns. Only for callers whom hasTime() has refused. */
+  /** Runs `work` in one of the next turns. Only for callers whom hasTime() has rejected. */
   wait(work: () => void): void {
     this.#waiting.push(work);
   }

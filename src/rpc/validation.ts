@@ -68,7 +68,7 @@ interface Writes {
 
 /**
  * A branch may not put a key twice, nor put and delete it. The two branches of a transaction exclude each other, so
- * both may write a key. This refuses exactly what etcd refuses: an inner delete after another inner transaction's put
+ * both may write a key. This rejects exactly what etcd rejects: an inner delete after another inner transaction's put
  * passes, and so does every delete up to infinity, because etcd takes that end for the key "\0" here.
  */
 function writesOf(branch: readonly Operation[]): Writes {

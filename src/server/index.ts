@@ -2,6 +2,7 @@
 
 export { describedCluster } from './bootstrap/new-cluster.ts';
 export { type Host, runServer, startServer } from './member-server.ts';
-export { Ending } from './shutdown-reason.ts';
+export { startReplica } from './replica-server.ts';
+export { ShutdownReason } from './shutdown-reason.ts';
 export { startFields } from './start-fields.ts';
 export { welcome } from './welcome.ts';

@@ -13,19 +13,19 @@ import {
   type BootedNode,
   type BootOptions,
   boot,
-  type DiskTrouble,
+  type DiskFailure,
   type Node,
   type NodeIdentity,
   type NodeSettings,
   RealClock,
 } from '../node/index.ts';
-import { boundYoungGeneration, collectRarely, compileSooner, openGofail, tellReady } from '../ops/index.ts';
+import { boundYoungGeneration, collectRarely, compileSooner, notifyReady, openGofail } from '../ops/index.ts';
 import {
   DataDirectoryError,
   type DataDirectoryOptions,
   errorCode,
   hasWal,
-  LevelTables,
+  LevelDatabases,
   NodeDisk,
   openDataDirectory,
 } from '../storage/index.ts';
@@ -39,7 +39,7 @@ import { jwtTokens } from './ports/client-auth.ts';
 import { type ClientServicesOptions, serveClients } from './ports/client-services.ts';
 import { memberTls } from './ports/member-tls.ts';
 import { openPeerPort } from './ports/peer-port.ts';
-import { Ending } from './shutdown-reason.ts';
+import { ShutdownReason } from './shutdown-reason.ts';
 
 /** How long calls under way may take when the member is stopped. */
 const GRACE_MS = 1000;
@@ -57,7 +57,7 @@ export interface Host {
   readonly logger: Logger;
   /** The variables that set failpoints are read from here. */
   readonly env: Environment;
-  readonly ending: Ending;
+  readonly ending: ShutdownReason;
   /** Called when the member runs, before it has found a leader. */
   readonly booted?: (node: Node) => void;
   /** Called when clients are served. */
@@ -79,9 +79,9 @@ export async function startServer(
   collectRarely();
   const serving = (): Promise<void> => {
     greet();
-    return tellReady(env, logger);
+    return notifyReady(env, logger);
   };
-  await runServer(config, { logger, env, ending: new Ending(logger), booted: compileSooner, serving });
+  await runServer(config, { logger, env, ending: new ShutdownReason(logger), booted: compileSooner, serving });
 }
 
 /**
@@ -129,17 +129,17 @@ export async function runServer(given: ServerConfig, host: Host): Promise<void> 
 
 interface MemberParts extends Omit<ClientServicesOptions, 'node' | 'reports'> {
   readonly cluster: NewCluster;
-  readonly ending: Ending;
+  readonly ending: ShutdownReason;
 }
 
 /**
- * Opens the data and the peer port. If the store is damaged, asks the other members for theirs, for as long as it
+ * Opens the data and the peer port. If the store is corrupt, asks the other members for theirs, for as long as it
  * takes.
  */
 function bootMember(parts: MemberParts): Promise<BootedNode> {
   const { config, clock, logger, tls, metrics, failpoints, cluster, ending } = parts;
   const { identity } = cluster;
-  const data = (hears: DiskTrouble): DataDirectoryOptions =>
+  const data = (hears: DiskFailure): DataDirectoryOptions =>
     dataOptions({ config, clock, logger, identity, metrics, hears, failpoints });
   const options: BootOptions = {
     ...cluster,
@@ -177,7 +177,7 @@ async function serveUntil({ ending, serving, handsOver = true }: Host, options: 
   // Not awaited: whoever is told may be slow to take it, and the member must end when it is asked to.
   void serving();
   const failure = await ending.begun;
-  // Before clients are disconnected: while there is no leader, other members refuse clients that require one, such as
+  // Before clients are disconnected: while there is no leader, other members reject clients that require one, such as
   // Kubernetes' watches.
   if (failure === undefined && handsOver) await node.changes.handOver();
   await clients.close(GRACE_MS);
@@ -201,7 +201,7 @@ async function clusterOf(config: ServerConfig, asking: Asking): Promise<NewClust
   return await newCluster(config, asking);
 }
 
-async function pause(ending: Ending): Promise<void> {
+async function pause(ending: ShutdownReason): Promise<void> {
   if ((await ending.unless(sleep(ASK_AGAIN_MS, true))) === undefined) throw new Error('the server ends');
 }
 
@@ -247,7 +247,7 @@ interface DataOptions {
   readonly logger: Logger;
   readonly identity: NodeIdentity;
   readonly metrics: MemberMetrics;
-  readonly hears: DiskTrouble;
+  readonly hears: DiskFailure;
   readonly failpoints: Failpoints | undefined;
 }
 
@@ -264,7 +264,7 @@ function dataOptions(options: DataOptions): DataDirectoryOptions {
       onSpaceChange: (isShort) => hears.spaceChanged('write-ahead log', isShort),
       failpoints,
     },
-    tables: new LevelTables((rest) => {
+    tables: new LevelDatabases((rest) => {
       logger.warn('cut the end off a log of the store; the write-ahead log has what is missing', { ...rest });
     }),
     backend: {
@@ -278,4 +278,4 @@ function dataOptions(options: DataOptions): DataDirectoryOptions {
 }
 
 /** Before there is a node, problems of the disk are reported by rejections. */
-const DEAF: DiskTrouble = { storeFailed: () => undefined, spaceChanged: () => undefined };
+const DEAF: DiskFailure = { storeFailed: () => undefined, spaceChanged: () => undefined };

@@ -2,7 +2,7 @@
 
 import type { Clock, Logger } from '../base/index.ts';
 import type { ReplicaConfig } from '../config/index.ts';
-import { type Complaints, channelOpener, type PeerTls } from '../peer/index.ts';
+import { channelOpener, type LogThrottle, type PeerTls } from '../peer/index.ts';
 import { type Problem, Upstream } from '../replica/index.ts';
 import { Credentials } from '../tls/index.ts';
 
@@ -10,17 +10,17 @@ export interface OpenUpstreamOptions {
   readonly config: ReplicaConfig;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly complaints: Complaints;
+  readonly logThrottle: LogThrottle;
   /** Called for a problem that does not pass. */
   readonly fatal: (error: Error) => void;
 }
 
 /** The upstream may send a large transaction in one message. */
-const ANSWER_BYTES_MAX: number = 1024 * 1024 * 1024;
+const RESPONSE_BYTES_MAX: number = 1024 * 1024 * 1024;
 
 /** Connects at the first call. Throws CredentialError. */
 export function openUpstream(options: OpenUpstreamOptions): Upstream {
-  const { config, clock, logger, complaints, fatal } = options;
+  const { config, clock, logger, logThrottle, fatal } = options;
   const { endpoints, credentials } = config;
   /** Problems of endpoints that do not pass. */
   const hopeless = new Map<string, Problem>();
@@ -29,11 +29,11 @@ export function openUpstream(options: OpenUpstreamOptions): Upstream {
     credentials,
     showsCertificate: config.files.cert !== undefined,
     clock,
-    open: channelOpener(clock, upstreamTls(options), ANSWER_BYTES_MAX),
+    open: channelOpener(clock, upstreamTls(options), RESPONSE_BYTES_MAX),
     onProblem: (found) => {
       const problem = { ...found, reason: explained(found) };
       const { endpoint, reason, isLasting } = problem;
-      complaints.make(`${endpoint} ${reason}`, () =>
+      logThrottle.make(`${endpoint} ${reason}`, () =>
         logger.warn('the upstream cannot be used; trying on', { endpoint, error: reason }),
       );
       // Docker and Kubernetes drop the name of a host that is down. Only a replica with a copy knows the id.

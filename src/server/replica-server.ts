@@ -5,17 +5,17 @@ import type { Clock, Logger } from '../base/index.ts';
 import type { ReplicaConfig } from '../config/index.ts';
 import { RealClock } from '../node/index.ts';
 import { boundYoungGeneration, collectRarely } from '../ops/index.ts';
-import { Complaints } from '../peer/index.ts';
+import { LogThrottle } from '../peer/index.ts';
 import {
-  HeldKeys,
+  CopiedKeys,
   OtherHistoryError,
   Replica,
-  replicaAnswers,
+  replicaConsoleCalls,
   replicaMethods,
   type Upstream,
 } from '../replica/index.ts';
-import { answersAsMethods, Callers, ServingState } from '../rpc/index.ts';
-import { LevelTables, NodeDisk } from '../storage/index.ts';
+import { Callers, callsAsMethods, ServingState } from '../rpc/index.ts';
+import { LevelDatabases, NodeDisk } from '../storage/index.ts';
 import { type MemberMetrics, memberMetrics } from './metrics/member-metrics.ts';
 import { serveMonitoring } from './metrics/monitoring.ts';
 import { metricsSource, replicaMetrics } from './metrics/replica-metrics.ts';
@@ -23,7 +23,7 @@ import { openUpstream } from './open-upstream.ts';
 import { openClientPort } from './ports/client-port.ts';
 import { siteOf } from './ports/console-site.ts';
 import { type MemberTls, memberTls } from './ports/member-tls.ts';
-import { Ending } from './shutdown-reason.ts';
+import { ShutdownReason } from './shutdown-reason.ts';
 
 /** How long calls under way may take when the replica is stopped. */
 const GRACE_MS = 1000;
@@ -32,9 +32,9 @@ const GRACE_MS = 1000;
 export async function startReplica(config: ReplicaConfig, logger: Logger): Promise<void> {
   boundYoungGeneration();
   collectRarely();
-  for (let beginsAnew = false; ; beginsAnew = true) {
+  for (let restarts = false; ; restarts = true) {
     try {
-      await runReplica(config, logger, beginsAnew);
+      await runReplica(config, logger, restarts);
       logger.info('the replica has stopped');
       return;
     } catch (error) {
@@ -45,11 +45,11 @@ export async function startReplica(config: ReplicaConfig, logger: Logger): Promi
   }
 }
 
-async function runReplica(config: ReplicaConfig, logger: Logger, beginsAnew: boolean): Promise<void> {
+async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boolean): Promise<void> {
   const { server } = config;
   const clock = new RealClock();
-  const complaints = new Complaints(clock);
-  const ending = new Ending(logger);
+  const logThrottle = new LogThrottle(clock);
+  const ending = new ShutdownReason(logger);
   const fatal = (error: Error): void => ending.fail(error);
   const memberId = randomBytes(8).readBigUInt64BE();
   let replica: Replica | undefined;
@@ -66,20 +66,20 @@ async function runReplica(config: ReplicaConfig, logger: Logger, beginsAnew: boo
   let upstream: Upstream | undefined;
   try {
     tls = await memberTls({ config: server, clock, logger });
-    upstream = openUpstream({ config, clock, logger, complaints, fatal });
+    upstream = openUpstream({ config, clock, logger, logThrottle, fatal });
     const starting = Replica.start({
       upstream,
       clock,
       logger,
-      complaints,
+      logThrottle,
       disk: new NodeDisk(),
-      tables: new LevelTables(),
+      tables: new LevelDatabases(),
       path: server.dataDirectory,
       backend: { ...metrics.backendObserver, clock, onFailure: fatal },
-      keys: new HeldKeys(config.prefixes),
+      keys: new CopiedKeys(config.prefixes),
       introduction: config.introduction,
       memberId,
-      beginsAnew,
+      restarts,
       fatal,
     });
     replica = await Promise.race([starting, ending.begun.then(() => undefined)]);
@@ -102,7 +102,7 @@ interface Serving {
   readonly metrics: MemberMetrics;
   readonly upstream: Upstream;
   readonly replica: Replica;
-  readonly ending: Ending;
+  readonly ending: ShutdownReason;
 }
 
 /** Serves clients until the end begins. */
@@ -111,7 +111,7 @@ async function serve({ config, clock, logger, tls, metrics, upstream, replica, e
   const serving = new ServingState(true);
   const monitoring = await serveMonitoring({ config: server, clock, logger, tls, node: replica.member, metrics });
   const callers = new Callers({ member: replica.member, clock, jwt: undefined, usesCertificates: false });
-  const answers = replicaAnswers({ replica, upstream, clock, isReadOnly: server.console === 'read-only' });
+  const answers = replicaConsoleCalls({ replica, upstream, clock, isReadOnly: server.console === 'read-only' });
   const methods = replicaMethods({
     replica,
     upstream,
@@ -123,7 +123,7 @@ async function serve({ config, clock, logger, tls, metrics, upstream, replica, e
     txnOpsMax: server.txnOperationsMax,
     observe: metrics.watchResponsesSent,
   });
-  const forReplicas = server.console === 'off' ? [] : answersAsMethods(callers, answers);
+  const forReplicas = server.console === 'off' ? [] : callsAsMethods(callers, answers);
   const calls = {
     methods: new Map([...methods, ...forReplicas]),
     observer: metrics.callObserver,

@@ -5,7 +5,7 @@ import type { Logger } from '../base/index.ts';
 const SIGNALS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT'];
 
 /** A running server ends by a signal or a call of `end` (undefined), or by an error. */
-export class Ending {
+export class ShutdownReason {
   readonly begun: Promise<Error | undefined>;
   #end: (failure: Error | undefined) => void = () => undefined;
   readonly #onSignal: (signal: NodeJS.Signals) => void;

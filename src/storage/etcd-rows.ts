@@ -57,7 +57,7 @@ export function takeEachRow({ rows, lengths }: Pick<EtcdRows, 'rows' | 'lengths'
   }
 }
 
-/** `last` has the key before the blocks, and gets their last one. Undefined if a record is damaged. */
+/** `last` has the key before the blocks, and gets their last one. Undefined if a record is corrupt. */
 export function etcdRows({ bytes, places }: Blocks, last: LevelRows): EtcdRows | undefined {
   const memory = compiledMemory(ROWS + ROWS_BYTES_MAX - FREE_FROM);
   const code = compiled();

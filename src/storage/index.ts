@@ -5,7 +5,7 @@
  */
 
 export * from './backend/backend.ts';
-export { BATCH_BYTES_ENOUGH, BATCH_INTERVAL_MS, BATCH_SOON_MS, ROOM_RETRY_MS } from './backend/batch-writer.ts';
+export { BATCH_BYTES_ENOUGH, BATCH_INTERVAL_MS, BATCH_SOON_MS, DISK_FULL_RETRY_MS } from './backend/batch-writer.ts';
 export * from './backend/level-database.ts';
 export * from './backend/level-databases.ts';
 export type { OrderedTable, Tables } from './backend/ordered-table.ts';

@@ -12,15 +12,15 @@ export interface Leaves {
   readonly compacted: number;
 }
 
-export interface RecordPlace {
+export interface RecordPosition {
   readonly main: number;
   readonly sub: number;
 }
 
 export interface LeafRecords {
   /** Undefined if there are no records. */
-  readonly first: RecordPlace | undefined;
-  readonly last: RecordPlace;
+  readonly first: RecordPosition | undefined;
+  readonly last: RecordPosition;
   readonly count: number;
   /** The sum of the records' hashes (record-hash.ts). */
   readonly hashSum: number;
@@ -86,7 +86,7 @@ function* pagesOf(places: readonly number[], from: number): Iterable<readonly [p
 }
 
 /** The last record, or the one that is wrong. */
-function lastPlace(): RecordPlace {
+function lastPlace(): RecordPosition {
   const { lastMain, lastSub } = compiled();
   return { main: lastMain.value, sub: lastSub.value >>> 0 };
 }

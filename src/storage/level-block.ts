@@ -29,7 +29,7 @@ export class LevelRows {
   valueEnd = 0;
   #end = 0;
 
-  /** Begins before the first row of the block that lies in `bytes` from `from` to `to`. False if it is damaged. */
+  /** Begins before the first row of the block that lies in `bytes` from `from` to `to`. False if it is corrupt. */
   open(bytes: Bytes, from: number, to: number): boolean {
     const restarts = readUint32(bytes, to - 4);
     this.bytes = bytes;
@@ -43,7 +43,7 @@ export class LevelRows {
     return this.valueEnd < this.#end;
   }
 
-  /** Goes to the next row. False if it is damaged. */
+  /** Goes to the next row. False if it is corrupt. */
   next(): boolean {
     const { bytes } = this;
     this.valueAt = this.valueEnd;

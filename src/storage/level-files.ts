@@ -8,7 +8,7 @@
 
 import { readFileSync } from 'node:fs';
 import { type Bytes, bytesOf, EMPTY_BYTES } from '../base/index.ts';
-import { BackendDamagedError } from './backend/backend.ts';
+import { BackendCorruptError } from './backend/backend.ts';
 import type { Row, TableView } from './backend/ordered-table.ts';
 import { LevelRows } from './level-block.ts';
 import { filesInManifest, type LevelFile, levelFilePath } from './level-manifest.ts';
@@ -32,7 +32,7 @@ export class LevelFiles implements TableView {
   /** Files that get() has opened. A key is in one of each run at most. */
   readonly #files = new Map<number, LevelTableFile>();
 
-  /** Throws BackendDamagedError. */
+  /** Throws BackendCorruptError. */
   constructor(path: string) {
     this.#path = path;
     this.#runs = runsOf(filesOf(path));
@@ -196,11 +196,11 @@ function smallest(runs: readonly LevelRun[]): LevelRun | undefined {
   return found;
 }
 
-/** Throws BackendDamagedError. */
+/** Throws BackendCorruptError. */
 function filesOf(path: string): readonly LevelFile[] {
   const manifest = readFileSync(`${path}/CURRENT`, 'latin1').trim();
   const files = filesInManifest(readFileSync(`${path}/${manifest}`));
-  if (files === undefined) throw new BackendDamagedError(`${path}/${manifest}`, 'it is not as LevelDB wrote it');
+  if (files === undefined) throw new BackendCorruptError(`${path}/${manifest}`, 'it is not as LevelDB wrote it');
   return files;
 }
 

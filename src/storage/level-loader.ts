@@ -6,7 +6,7 @@
  */
 
 import { type Bytes, keyOf } from '../base/index.ts';
-import { SnapshotDamagedError } from './backend/backend.ts';
+import { SnapshotCorruptError } from './backend/backend.ts';
 import type { RecordSource, TableLoader } from './backend/ordered-table.ts';
 import { recordKey } from './backend/record-key.ts';
 import type { LeafRecords } from './leaf-records.ts';
@@ -114,7 +114,7 @@ export class LevelLoader implements TableLoader {
     const made = this.#write({ path: levelFilePath(this.#path, number), content }).then((file) => {
       const { bytes, rows, records } = file;
       if (rows !== undefined) this.#spare.push(new Uint8Array(rows.buffer));
-      if (typeof records === 'string') throw new SnapshotDamagedError(records);
+      if (typeof records === 'string') throw new SnapshotCorruptError(records);
       const range = keys ?? keysOf(records);
       return { records, file: range && { number, bytes, ...range } };
     });

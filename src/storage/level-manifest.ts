@@ -27,7 +27,7 @@ export interface LevelFile {
   readonly last: string;
 }
 
-/** The files in use after the last change. Undefined if the manifest is damaged. */
+/** The files in use after the last change. Undefined if the manifest is corrupt. */
 export function filesInManifest(manifest: Bytes): readonly LevelFile[] | undefined {
   const files = new Map<string, LevelFile>();
   for (const edit of levelLogRecords(manifest)) {

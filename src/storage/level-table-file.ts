@@ -9,7 +9,7 @@
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { type Bytes, EMPTY_BYTES, equalBytes } from '../base/index.ts';
-import { BackendDamagedError } from './backend/backend.ts';
+import { BackendCorruptError } from './backend/backend.ts';
 import { maskedCrc } from './backend/level-log.ts';
 import { LevelRows, readUint32 } from './level-block.ts';
 import { decompressSnappy } from './snappy.ts';
@@ -21,7 +21,7 @@ const BLOCK_TRAILER_BYTES = 5;
 export const PLAIN = 0;
 export const SNAPPY = 1;
 /** How much is read at a time: whole blocks, up to this size. */
-const PIECE_BYTES: number = 256 * 1024;
+const CHUNK_BYTES: number = 256 * 1024;
 
 /** The most that may be asked of blocksBefore(), and the largest block that it returns. */
 export const BLOCKS_BYTES_MAX: number = 256 * 1024;
@@ -62,7 +62,7 @@ export class LevelTableFile {
   /** Takes each block that was compressed. */
   #room: Bytes = EMPTY_BYTES;
 
-  /** Begins before the first block. Throws BackendDamagedError, or the system's error. To be closed. */
+  /** Begins before the first block. Throws BackendCorruptError, or the system's error. To be closed. */
   constructor(path: string) {
     this.#path = path;
     spare = Buffer.alloc(0);
@@ -90,7 +90,7 @@ export class LevelTableFile {
     while (!this.#isAtEnd && this.#blocks.isBefore(from));
   }
 
-  /** Opens the next block. False if there is none. Throws BackendDamagedError. */
+  /** Opens the next block. False if there is none. Throws BackendCorruptError. */
   next(rows: LevelRows): boolean {
     if (this.#isAtEnd) return false;
     const length = this.#nextEnd - this.#nextAt;
@@ -133,7 +133,7 @@ export class LevelTableFile {
     return bytes;
   }
 
-  /** Goes to the newest row of this key. False if there is none. Throws BackendDamagedError. */
+  /** Goes to the newest row of this key. False if there is none. Throws BackendCorruptError. */
   find(key: Bytes, rows: LevelRows): boolean {
     this.seek(key);
     while (this.next(rows)) {
@@ -154,7 +154,7 @@ export class LevelTableFile {
   }
 
   damaged(): never {
-    throw new BackendDamagedError(this.#path, 'it is not as LevelDB wrote it');
+    throw new BackendCorruptError(this.#path, 'it is not as LevelDB wrote it');
   }
 
   #indexPlace(): Place {
@@ -173,9 +173,9 @@ export class LevelTableFile {
     const [at, end] = [this.#nextAt, this.#nextEnd];
     this.#advance();
     if (at < this.#pieceAt || end + BLOCK_TRAILER_BYTES > this.#pieceAt + this.#piece.length) {
-      const enough = Math.max(end + BLOCK_TRAILER_BYTES, Math.min(at + PIECE_BYTES, this.#indexAt));
+      const enough = Math.max(end + BLOCK_TRAILER_BYTES, Math.min(at + CHUNK_BYTES, this.#indexAt));
       if (this.#pieceMemory.length < enough - at) {
-        this.#pieceMemory = Buffer.allocUnsafeSlow(Math.max(enough - at, PIECE_BYTES));
+        this.#pieceMemory = Buffer.allocUnsafeSlow(Math.max(enough - at, CHUNK_BYTES));
       }
       this.#piece = this.#read(at, enough, this.#pieceMemory);
       this.#pieceAt = at;

@@ -12,7 +12,7 @@ export const snappyBytesMax = (bytes: number): number => 32 + bytes + Math.ceil(
 
 /**
  * Decompresses the bytes between `at` and `end`. The result lies in `room` if that is large enough. Undefined if the
- * bytes are damaged.
+ * bytes are corrupt.
  */
 export function decompressSnappy(from: Bytes, at: number, end: number, room: Bytes = EMPTY_BYTES): Bytes | undefined {
   const numbers = new VarintReader(from, at);

@@ -16,7 +16,7 @@
 
 import { assert, type Bytes } from '../base/index.ts';
 import { quickCrc32c } from '../codec/index.ts';
-import { DataDirectoryError, SnapshotDamagedError } from './backend/backend.ts';
+import { DataDirectoryError, SnapshotCorruptError } from './backend/backend.ts';
 import type { Row, TableView } from './backend/ordered-table.ts';
 import {
   BACKEND_FORMAT,
@@ -36,7 +36,7 @@ export const STATE_CHUNK_BYTES_MAX: number = 256 * 1024;
 const MAGIC = new TextEncoder().encode('watchraft snapshot 1\n');
 const ROW_HEAD_BYTES = 6;
 const TAIL_BYTES = 14;
-/** The largest valid length. A damaged length must not make the reader wait for gigabytes. */
+/** The largest valid length. A corrupt length must not make the reader wait for gigabytes. */
 const SUMMARY_BYTES_MAX = 1024 * 1024;
 const VALUE_BYTES_MAX = 512 * 1024 * 1024;
 
@@ -150,7 +150,7 @@ function writeRowHead(to: Bytes, at: number, key: string, valueLength: number): 
   }
 }
 
-/** Takes chunks and returns their rows, in order and as they were written. All methods throw SnapshotDamagedError. */
+/** Takes chunks and returns their rows, in order and as they were written. All methods throw SnapshotCorruptError. */
 export class SnapshotReader {
   readonly #input = new Input();
   #summary: { readonly value: Bytes; readonly content: Summary } | undefined;
@@ -184,7 +184,7 @@ export class SnapshotReader {
    * everything is there.
    */
   finish(): Bytes {
-    if (!this.#ended || this.#summary === undefined) throw new SnapshotDamagedError('it ends too soon');
+    if (!this.#ended || this.#summary === undefined) throw new SnapshotCorruptError('it ends too soon');
     return this.#summary.value;
   }
 
@@ -192,15 +192,15 @@ export class SnapshotReader {
     const input = this.#input;
     if (input.length < MAGIC.length + 4) return false;
     if (input.peek(MAGIC.length).some((byte, at) => byte !== MAGIC[at])) {
-      throw new SnapshotDamagedError('it does not begin as one does');
+      throw new SnapshotCorruptError('it does not begin as one does');
     }
     const length = input.uint32(MAGIC.length);
-    if (length > SUMMARY_BYTES_MAX) throw new SnapshotDamagedError('the summary is too long');
+    if (length > SUMMARY_BYTES_MAX) throw new SnapshotCorruptError('the summary is too long');
     if (input.length < MAGIC.length + 4 + length) return false;
     input.take(MAGIC.length + 4);
     const value = input.take(length).slice();
     const content = decodeSummary(value);
-    if (content === undefined) throw new SnapshotDamagedError('the summary is not as it was written');
+    if (content === undefined) throw new SnapshotCorruptError('the summary is not as it was written');
     if ('otherFormat' in content) {
       const reason = `it is of format ${content.otherFormat}; this version reads ${BACKEND_FORMAT}`;
       throw new DataDirectoryError('snapshot', reason);
@@ -219,12 +219,12 @@ export class SnapshotReader {
       return undefined;
     }
     const valueLength = input.uint32(2);
-    if (valueLength > VALUE_BYTES_MAX) throw new SnapshotDamagedError(`a value is too long, after "${this.#lastKey}"`);
+    if (valueLength > VALUE_BYTES_MAX) throw new SnapshotCorruptError(`a value is too long, after "${this.#lastKey}"`);
     if (input.length < ROW_HEAD_BYTES + keyLength + valueLength) return undefined;
     const key = input.text(ROW_HEAD_BYTES, keyLength);
     input.skip(ROW_HEAD_BYTES + keyLength);
     const value = input.take(valueLength);
-    if (key <= this.#lastKey) throw new SnapshotDamagedError(`"${key}" follows "${this.#lastKey}"`);
+    if (key <= this.#lastKey) throw new SnapshotCorruptError(`"${key}" follows "${this.#lastKey}"`);
     this.#lastKey = key;
     this.#rowCount++;
     this.#check(key, value);
@@ -242,7 +242,7 @@ export class SnapshotReader {
       this.#hashSum = (this.#hashSum + hash) >>> 0;
       if (recordKey(main, sub) === key && isRecordValue(hash, value)) return;
     }
-    throw new SnapshotDamagedError(`"${key}" is not as it was written`);
+    throw new SnapshotCorruptError(`"${key}" is not as it was written`);
   }
 
   #readTail(): void {
@@ -254,9 +254,9 @@ export class SnapshotReader {
     input.skip(TAIL_BYTES - 4);
     this.#crc = input.sum(this.#crc);
     const content = this.#summary?.content;
-    if (this.#crc !== crc || this.#rowCount !== rowCount) throw new SnapshotDamagedError('it is not as it was sent');
+    if (this.#crc !== crc || this.#rowCount !== rowCount) throw new SnapshotCorruptError('it is not as it was sent');
     if (this.#recordCount !== content?.count || this.#hashSum !== content.hashSum) {
-      throw new SnapshotDamagedError('records are missing, or there are too many');
+      throw new SnapshotCorruptError('records are missing, or there are too many');
     }
     this.#ended = true;
   }
@@ -264,7 +264,7 @@ export class SnapshotReader {
 
 /** A snapshot may be followed by zeros, to fill the last page of a file. */
 function checkPadding(bytes: Bytes): void {
-  if (bytes.some((byte) => byte !== 0)) throw new SnapshotDamagedError('it goes on behind its end');
+  if (bytes.some((byte) => byte !== 0)) throw new SnapshotCorruptError('it goes on behind its end');
 }
 
 /** Received bytes that were not read. Only a value that spans several chunks is copied. */

@@ -10,7 +10,7 @@
  */
 
 import { type Bytes, bytesOf, equalBytes, keyOf } from '../base/index.ts';
-import { type Applied, type DurableBackend, SnapshotDamagedError } from './backend/backend.ts';
+import { type Applied, type DurableBackend, SnapshotCorruptError } from './backend/backend.ts';
 import type { IndexFile } from './datadir/index-file.ts';
 import type { Disk, DiskFile } from './disk/disk.ts';
 import { STATE_CHUNK_BYTES_MAX } from './snapshot-encoding.ts';
@@ -92,7 +92,7 @@ export function isPacked(first: Bytes): boolean {
 
 /**
  * Writes the files into an empty directory. Resolves when they are durable, but not yet their names; to the seconds
- * that this took after the last chunk. `chunks` are those after the first one. Rejects with SnapshotDamagedError, or
+ * that this took after the last chunk. `chunks` are those after the first one. Rejects with SnapshotCorruptError, or
  * with an error of `chunks` or of the disk.
  */
 export async function unpackState(chunks: AsyncIterable<Bytes>, disk: Disk, directory: string): Promise<number> {
@@ -112,7 +112,7 @@ export async function unpackState(chunks: AsyncIterable<Bytes>, disk: Disk, dire
     for await (const chunk of chunks) {
       const dataAt = 1 + (chunk[0] ?? 0);
       const next = keyOf(chunk.subarray(1, dataAt));
-      if (!NAME.test(next)) throw new SnapshotDamagedError('it has something else than files');
+      if (!NAME.test(next)) throw new SnapshotCorruptError('it has something else than files');
       if (next !== name) {
         end();
         await syncing.at(-SYNCING_MAX);

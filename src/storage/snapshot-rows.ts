@@ -5,7 +5,7 @@
 
 import { type Bytes, bytesOf } from '../base/index.ts';
 import type { StoreMark } from '../mvcc/index.ts';
-import { type Applied, SnapshotDamagedError } from './backend/backend.ts';
+import { type Applied, SnapshotCorruptError } from './backend/backend.ts';
 import type { RecordSource, Row, TableLoader } from './backend/ordered-table.ts';
 import {
   encodeChecked,
@@ -19,7 +19,7 @@ import {
 import { recordHash } from './backend/record-hash.ts';
 import { recordKey } from './backend/record-key.ts';
 import { RecordTotals } from './backend/record-totals.ts';
-import type { RecordPlace } from './leaf-records.ts';
+import type { RecordPosition } from './leaf-records.ts';
 import { SnapshotReader } from './snapshot-encoding.ts';
 
 export interface StateRows {
@@ -28,7 +28,7 @@ export interface StateRows {
   readonly summary: () => Bytes;
 }
 
-/** The rows of a snapshot. Both parts throw SnapshotDamagedError. */
+/** The rows of a snapshot. Both parts throw SnapshotCorruptError. */
 export function snapshotRows(chunks: AsyncIterable<Bytes>): StateRows {
   const reader = new SnapshotReader();
   async function* rows(): AsyncIterable<readonly Row[]> {
@@ -54,11 +54,11 @@ export interface ImportedStates {
   readonly items: readonly (readonly [kind: string, name: string, value: Bytes])[];
 }
 
-/** Writes the state to a new table. Rejects with SnapshotDamagedError. */
+/** Writes the state to a new table. Rejects with SnapshotCorruptError. */
 export async function importRows(state: ImportedState, table: TableLoader): Promise<void> {
   const totals = new RecordTotals();
   let bytes = 0;
-  let last: RecordPlace = { main: 1, sub: 0 };
+  let last: RecordPosition = { main: 1, sub: 0 };
   const leases = new Set<bigint>();
   for (const part of await table.records(state)) {
     // A store that never had a key has one empty leaf.
@@ -91,9 +91,9 @@ export async function importRows(state: ImportedState, table: TableLoader): Prom
 }
 
 /** Checks the first record of a part. Those within parts are checked where these are written. */
-function checkNext(last: RecordPlace, { main, sub }: RecordPlace, compacted: number): void {
+function checkNext(last: RecordPosition, { main, sub }: RecordPosition, compacted: number): void {
   const isNext = main === last.main ? sub === last.sub + 1 : main === Math.max(last.main, compacted) + 1 && sub === 0;
   const isLater = main > last.main || (main === last.main && sub > last.sub);
   if (main > compacted ? isNext : isLater) return;
-  throw new SnapshotDamagedError(`records are missing behind revision ${last.main}.${last.sub}`);
+  throw new SnapshotCorruptError(`records are missing behind revision ${last.main}.${last.sub}`);
 }

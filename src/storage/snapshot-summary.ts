@@ -2,7 +2,7 @@
 
 import { type Bytes } from '../base/index.ts';
 import { quickCrc32c } from '../codec/index.ts';
-import { SnapshotDamagedError } from './backend/backend.ts';
+import { SnapshotCorruptError } from './backend/backend.ts';
 import { decodeSummary } from './backend/record-encoding.ts';
 import { SnapshotReader } from './snapshot-encoding.ts';
 
@@ -15,7 +15,7 @@ export interface SnapshotSummary {
   readonly crc: number;
 }
 
-/** Rejects with SnapshotDamagedError, DataDirectoryError (another format), or what `chunks` throw. */
+/** Rejects with SnapshotCorruptError, DataDirectoryError (another format), or what `chunks` throw. */
 export async function summarize(chunks: AsyncIterable<Bytes>): Promise<SnapshotSummary> {
   const reader = new SnapshotReader();
   const encoder = new TextEncoder();
@@ -25,6 +25,6 @@ export async function summarize(chunks: AsyncIterable<Bytes>): Promise<SnapshotS
   }
   const content = decodeSummary(reader.finish());
   if (content === undefined || 'otherFormat' in content)
-    throw new SnapshotDamagedError('the summary is not as it was written');
+    throw new SnapshotCorruptError('the summary is not as it was written');
   return { revision: content.mark.currentRevision, records: content.count, crc };
 }

@@ -1,7 +1,7 @@
 /** A snapshot of the state that is read from a copy of LevelDB's files, mostly in a thread of its own. */
 
 import { isMainThread } from 'node:worker_threads';
-import { BackendDamagedError, type StatePlace, type TakeEtcdRows, type TakeRecord } from './backend/backend.ts';
+import { BackendCorruptError, type StatePosition, type TakeEtcdRows, type TakeRecord } from './backend/backend.ts';
 import {
   decodeSummary,
   isRecordValue,
@@ -30,14 +30,14 @@ import { TableSnapshot } from './table-snapshot.ts';
 /** A store with fewer records is read sooner through LevelDB. To copy its files takes as long as 5,000 records. */
 export const FILES_RECORDS_MIN = 10_000;
 
-/** Throws BackendDamagedError, or an error if the files do not have everything. To be closed. */
-export function openStateFiles({ path, appliedIndex }: StatePlace): FilesSnapshot {
+/** Throws BackendCorruptError, or an error if the files do not have everything. To be closed. */
+export function openStateFiles({ path, appliedIndex }: StatePosition): FilesSnapshot {
   const files = new LevelFiles(path);
   try {
     const value = files.get(SUMMARY_KEY);
     const summary = value === undefined ? EMPTY_SUMMARY : decodeSummary(value);
     if (summary === undefined || 'otherFormat' in summary) {
-      throw new BackendDamagedError(path, 'the summary is not as it was written');
+      throw new BackendCorruptError(path, 'the summary is not as it was written');
     }
     const { index } = summary.applied;
     if (index < appliedIndex) throw new Error(`the files in ${path} go up to entry ${index}, not ${appliedIndex}`);
@@ -86,14 +86,14 @@ export class FilesSnapshot extends TableSnapshot {
       const { bytes, valueAt, valueEnd } = row;
       const isKey = row.keyBytes === RECORD_KEY_BYTES && main >= 0 && sub >= 0;
       if (!isKey || !isRecordValue(recordHash(main, sub), bytes, valueAt, valueEnd)) {
-        throw new BackendDamagedError(this.#path, `"${row.keyText()}" is not as it was written`);
+        throw new BackendCorruptError(this.#path, `"${row.keyText()}" is not as it was written`);
       }
       totals.add(main, sub);
       take(main, sub, isTombstone(bytes, valueAt), bytes, valueAt + RECORD_HEAD_BYTES, valueEnd);
     };
     const takeBlocks: BlockTaker['take'] = (blocks, last) => {
       const found = etcdRows(blocks, last);
-      if (found === undefined) throw new BackendDamagedError(this.#path, 'a record is not as it was written');
+      if (found === undefined) throw new BackendCorruptError(this.#path, 'a record is not as it was written');
       totals.addAll(found.count, found.hashSum);
       if (takeRows === undefined) takeEachRow(found, take);
       else takeRows(found.rows, found.lengths);

@@ -4,7 +4,7 @@ import type { Bytes } from '../base/index.ts';
 import type { ScannedRecord, StoreMark } from '../mvcc/index.ts';
 import {
   type Applied,
-  BackendDamagedError,
+  BackendCorruptError,
   type Item,
   type StateSnapshot,
   type TakeRecord,
@@ -114,11 +114,11 @@ export class TableSnapshot implements StateSnapshot {
   protected checkTotals(totals: RecordTotals): void {
     const { count } = this.#summary;
     if (totals.equals(this.#summary)) return;
-    throw new BackendDamagedError(this.#path, `it should hold ${count} records; it holds ${totals.count}`);
+    throw new BackendCorruptError(this.#path, `it should hold ${count} records; it holds ${totals.count}`);
   }
 
   #damaged(key: string): never {
-    throw new BackendDamagedError(this.#path, `"${key}" is not as it was written`);
+    throw new BackendCorruptError(this.#path, `"${key}" is not as it was written`);
   }
 
   async *#read(summaryValue: Bytes): AsyncIterable<Bytes> {

@@ -6,7 +6,7 @@
  *     anything else              cut off
  *     (not done in 10 s)         cut off
  *
- * `onRefused` is called once for each refused connection. No other connection is affected.
+ * `onRejected` is called once for each refused connection. No other connection is affected.
  */
 
 import { constants } from 'node:crypto';
@@ -19,13 +19,13 @@ import { type AllowedNames, nameProblem } from './names.ts';
 /** The time from the connection to the end of the handshake. */
 export const HANDSHAKE_MS_MAX = 10_000;
 
-export interface RefusedConnection {
+export interface RejectedConnection {
   /** 'host:port' of the client. */
   readonly address: string;
   readonly error: string;
 }
 
-export type OnRefused = (refused: RefusedConnection) => void;
+export type OnRejected = (refused: RejectedConnection) => void;
 
 export interface TlsPolicy {
   readonly credentials: Credentials;
@@ -33,7 +33,7 @@ export interface TlsPolicy {
   /** Whether the client must show a certificate of one of the authorities. */
   readonly requireCertificate: boolean;
   readonly allowed: AllowedNames;
-  /** A further check of a client with a good certificate: the reason to refuse it, or undefined. */
+  /** A further check of a client with a good certificate: the reason to reject it, or undefined. */
   readonly objection?: ((socket: TLSSocket) => Promise<string | undefined>) | undefined;
   readonly handshakeMsMax?: number;
 }
@@ -54,7 +54,7 @@ export class TlsAcceptor {
   readonly #policy: TlsPolicy;
   readonly #server: Server;
   readonly #accepted: (socket: TLSSocket) => void;
-  readonly #onRefused: OnRefused;
+  readonly #onRejected: OnRejected;
   /** By connectionOf, because a decrypted socket does not refer to its raw one. */
   readonly #waiting = new Map<string, Handshake>();
   #shown: CurrentCredentials;
@@ -65,11 +65,11 @@ export class TlsAcceptor {
     policy: TlsPolicy,
     protocols: readonly string[],
     accepted: (socket: TLSSocket) => void,
-    onRefused: OnRefused,
+    onRejected: OnRejected,
   ) {
     this.#policy = policy;
     this.#accepted = accepted;
-    this.#onRefused = onRefused;
+    this.#onRejected = onRejected;
     this.#shown = policy.credentials.current;
     this.#server = createServer({
       ...this.#contextOptions(),
@@ -80,7 +80,8 @@ export class TlsAcceptor {
     });
     this.#server.on('secureConnection', (socket) => {
       const connection = connectionOf(socket);
-      // The certificate is foreign data, and the client may be gone by now. A client that cannot be checked is refused.
+      // The certificate is foreign data, and the client may be gone by now. A client that cannot be checked is
+      // rejected.
       this.#secured(connection, socket).catch((error: unknown) => {
         this.#refuse(connection, `its certificate cannot be judged: ${messageOf(error)}`);
       });
@@ -106,7 +107,7 @@ export class TlsAcceptor {
     socket.allowHalfOpen = false;
     socket.once('data', (data) => {
       if (data[0] !== TLS_HANDSHAKE) {
-        this.#refusePlain(connection, data);
+        this.#rejectPlaintext(connection, data);
         return;
       }
       socket.pause();
@@ -155,11 +156,11 @@ export class TlsAcceptor {
     return this.#policy.credentials.revocation(certificate) ?? nameProblem(certificate, this.#policy.allowed);
   }
 
-  #refusePlain(connection: string, data: Buffer): void {
+  #rejectPlaintext(connection: string, data: Buffer): void {
     const waiting = this.#leave(connection);
     if (waiting === undefined) return;
     const { socket, address } = waiting;
-    this.#onRefused({ address, error: 'plain text on a port that speaks TLS' });
+    this.#onRejected({ address, error: 'plain text on a port that speaks TLS' });
     if (PLAIN_HTTP.test(data.toString('latin1', 0, 8))) socket.end(PLAIN_HTTP_ANSWER, () => socket.destroy());
     else socket.destroy();
   }
@@ -179,7 +180,7 @@ export class TlsAcceptor {
     const waiting = this.#leave(connection);
     if (waiting === undefined) return;
     waiting.socket.destroy();
-    this.#onRefused({ address: waiting.address, error });
+    this.#onRejected({ address: waiting.address, error });
   }
 
   /** Undefined if the connection no longer waits. */

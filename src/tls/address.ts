@@ -11,7 +11,7 @@ import type { PeerCertificate, TLSSocket } from 'node:tls';
 /** Names that are looked up. A certificate is foreign data and may have any number. */
 const NAMES_LOOKED_UP_MAX = 20;
 
-/** The reason to refuse the client, or undefined. Takes as long as resolving the names does. */
+/** The reason to reject the client, or undefined. Takes as long as resolving the names does. */
 export async function addressProblem(socket: TLSSocket): Promise<string | undefined> {
   // A Unix socket has no address to compare.
   if (socket.localAddress === undefined && !socket.destroyed) return undefined;

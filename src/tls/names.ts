@@ -8,7 +8,7 @@ export interface AllowedNames {
   readonly hostnames: readonly string[];
 }
 
-/** The reason to refuse the certificate, or undefined. */
+/** The reason to reject the certificate, or undefined. */
 export function nameProblem(
   certificate: PeerCertificate,
   { commonNames, hostnames }: AllowedNames,

@@ -8,7 +8,7 @@
 import { X509Certificate } from 'node:crypto';
 import { originOf, type RevocationList } from './revocation-list.ts';
 import { authorityOf } from './shown-chain.ts';
-import { systemAuthorities } from './system-cas.ts';
+import { systemCas } from './system-cas.ts';
 
 /** A certificate with those above it, up to one that signed itself or whose issuer is unknown. */
 export interface ChainedCertificate {
@@ -26,7 +26,7 @@ export class Revocations {
 
   /** `trusted` has the authorities in PEM form; undefined if those of the system are used. */
   constructor(lists: readonly RevocationList[], trusted?: readonly string[]) {
-    this.#trusted = lists.length === 0 ? [] : (trusted?.map((pem) => new X509Certificate(pem)) ?? systemAuthorities());
+    this.#trusted = lists.length === 0 ? [] : (trusted?.map((pem) => new X509Certificate(pem)) ?? systemCas());
     for (const list of lists) this.#lists.set(list.issuer, [...(this.#lists.get(list.issuer) ?? []), list]);
   }
 
@@ -38,7 +38,7 @@ export class Revocations {
   }
 
   /**
-   * The reason to refuse the certificate, or undefined. With `needsCurrent`, a list past its date refuses all
+   * The reason to reject the certificate, or undefined. With `needsCurrent`, a list past its date rejects all
    * certificates of its authority.
    */
   problem(certificate: ChainedCertificate, wallMs: number, needsCurrent: boolean): string | undefined {

@@ -12,16 +12,16 @@ const OPENSSL_FILES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/cert.
 let listed: readonly X509Certificate[] | undefined;
 
 /** Node does not list OpenSSL's own store (--use-openssl-ca), so its file is read. */
-export function systemAuthorities(): readonly X509Certificate[] {
+export function systemCas(): readonly X509Certificate[] {
   // Node 20 does not have this function.
   const { getCACertificates } = tls as { readonly getCACertificates?: () => readonly string[] };
   listed ??= [...new Set([...tls.rootCertificates, ...(getCACertificates?.() ?? [])])]
     .map((pem) => new X509Certificate(pem))
-    .concat(OPENSSL_FILES.flatMap(authoritiesIn));
-  return listed.concat([process.env['NODE_EXTRA_CA_CERTS'], process.env['SSL_CERT_FILE']].flatMap(authoritiesIn));
+    .concat(OPENSSL_FILES.flatMap(caCertificatesIn));
+  return listed.concat([process.env['NODE_EXTRA_CA_CERTS'], process.env['SSL_CERT_FILE']].flatMap(caCertificatesIn));
 }
 
-function authoritiesIn(path: string | undefined): readonly X509Certificate[] {
+function caCertificatesIn(path: string | undefined): readonly X509Certificate[] {
   try {
     return path === undefined ? [] : certificatesIn(readFileSync(path));
   } catch {

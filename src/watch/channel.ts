@@ -1,7 +1,7 @@
 /**
  * The queue between the store and one stream's send loop, bounded in responses and bytes.
  *
- * A full channel refuses responses with events, and their watcher becomes a victim. Bookmarks and cancellations are
+ * A full channel rejects responses with events, and their watcher becomes a victim. Bookmarks and cancellations are
  * always taken, in their place in the order. There is at most one of each for a watcher, so they are bounded, too. They
  * are never lost and never overtake an event. They wait in a queue of their own (notices.ts), and `place` gives the
  * order between the two queues.

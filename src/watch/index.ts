@@ -2,14 +2,14 @@
 
 export type { ReplicaDescription, WatcherDescription } from './describe.ts';
 export type { WatchGauges } from './gauges.ts';
-export { WATCH_DELAY_BOUNDS_MS, type WatchDelays } from './latencies.ts';
+export { WATCH_LATENCY_BOUNDS_MS, type WatchLatencies } from './latencies.ts';
 export * from './limits.ts';
 export type { Pace } from './pace.ts';
 export { SharedEvent } from './shared-event.ts';
 export { ALL_WATCHERS, type WatchResponse, watchIdOf } from './watch-response.ts';
 export {
   AUTO_WATCH_ID,
-  type WatchRefusal,
+  type WatchRejection,
   type WatchRequest,
   type WatchResult,
   WatchStream,

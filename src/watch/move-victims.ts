@@ -1,7 +1,7 @@
 /**
  * Moves victims on when their streams have room again. A victim that kept a batch hands it over. One that kept nothing
  * has to read its events again first, so only as many of these are released as the channel has room for, and none
- * before the channel would take the response that it refused last.
+ * before the channel would take the response that it rejected last.
  */
 
 import { VICTIMS_PER_PASS_MAX } from './limits.ts';

@@ -19,7 +19,7 @@ import type { Placement } from './placement.ts';
 import { Watcher, type WatcherStream } from './watcher.ts';
 
 /** Whether a bookmark at the present revision is true and useful for the watcher. */
-function isToldAll(placement: Placement, watcher: Watcher): boolean {
+function isAllNotified(placement: Placement, watcher: Watcher): boolean {
   return watcher.state === 'synced' && watcher.minRev <= placement.rev + 1;
 }
 
@@ -33,7 +33,7 @@ export function progress(placement: Placement, watcher: Watcher): void {
     placement.askedMeanwhile.add(watcher);
     return;
   }
-  if (isToldAll(placement, watcher)) watcher.stream.bookmark(watcher, placement.rev);
+  if (isAllNotified(placement, watcher)) watcher.stream.bookmark(watcher, placement.rev);
   else if (watcher.state !== 'synced') watcher.progressWanted = true;
 }
 

@@ -31,11 +31,11 @@ export interface WatchRequest {
 
 export const AUTO_WATCH_ID = 0;
 
-export type WatchRefusal = 'emptyRange' | 'duplicateId' | 'illegalId' | 'closed';
+export type WatchRejection = 'emptyRange' | 'duplicateId' | 'illegalId' | 'closed';
 
 export type WatchResult =
   | { readonly ok: true; readonly id: number }
-  | { readonly ok: false; readonly refusal: WatchRefusal };
+  | { readonly ok: false; readonly rejection: WatchRejection };
 
 const NO_EVENTS: readonly SharedEvent[] = [];
 
@@ -66,14 +66,14 @@ export class WatchStream implements WatcherStream {
     this.reader = reader;
   }
 
-  /** Creates a watcher. A refused request changes nothing. */
+  /** Creates a watcher. A rejected request changes nothing. */
   watch(request: WatchRequest): WatchResult {
     const { range, startRev, options } = request;
-    if (range.end !== undefined && range.key >= range.end) return { ok: false, refusal: 'emptyRange' };
-    if (this.#closed) return { ok: false, refusal: 'closed' };
-    if (request.id < 0 || !Number.isSafeInteger(request.id)) return { ok: false, refusal: 'illegalId' };
+    if (range.end !== undefined && range.key >= range.end) return { ok: false, rejection: 'emptyRange' };
+    if (this.#closed) return { ok: false, rejection: 'closed' };
+    if (request.id < 0 || !Number.isSafeInteger(request.id)) return { ok: false, rejection: 'illegalId' };
     if (request.id !== AUTO_WATCH_ID && this.#watchers.get(request.id) !== undefined)
-      return { ok: false, refusal: 'duplicateId' };
+      return { ok: false, rejection: 'duplicateId' };
     const id = request.id === AUTO_WATCH_ID ? this.#freeId() : request.id;
     const watcher = new Watcher(this, id, range, startRev, options);
     this.#watchers.add(watcher);

@@ -22,7 +22,7 @@ import {
 } from './describe.ts';
 import { Gathering } from './gathering.ts';
 import type { WatchGauges } from './gauges.ts';
-import { WatchDelays } from './latencies.ts';
+import { WatchLatencies } from './latencies.ts';
 import { ENDED_PER_TURN_MAX, REVISION_LIMITS, type RevisionLimits } from './limits.ts';
 import { SyncLoop, VictimLoop } from './loops.ts';
 import { moveVictims } from './move-victims.ts';
@@ -66,7 +66,7 @@ interface Unfinished {
 export class WatchableStore implements Watchable {
   readonly gathering: Gathering = new Gathering();
   /** Added to by whoever sends. */
-  readonly delays: WatchDelays = new WatchDelays();
+  readonly delays: WatchLatencies = new WatchLatencies();
   /** Asked by whoever applies. */
   readonly pace: Pace;
   /** Set by whoever sends. */
@@ -134,16 +134,16 @@ export class WatchableStore implements Watchable {
 
   /**
    * Tells the watchers of the revision that has just been applied. Call it for every revision, in order, with all of
-   * its events. Returns whether every watcher has been told. If not, wait for onceTold before the next revision:
+   * its events. Returns whether every watcher has been told. If not, wait for afterNotified before the next revision:
    * calling notify earlier tells the rest in one piece.
    */
   notify(rev: number, events: readonly Event[]): boolean {
-    return this.collect(rev, events) && this.tellCollected();
+    return this.collect(rev, events) && this.notifyCollected();
   }
 
   /**
    * Like notify, for revisions that are applied in a row: some may be told together with later ones. Unless it returns
-   * false, call tellCollected before anything else happens to watchers, and before a compaction.
+   * false, call notifyCollected before anything else happens to watchers, and before a compaction.
    */
   collect(rev: number, events: readonly Event[]): boolean {
     const placement = this.#placement;
@@ -156,14 +156,14 @@ export class WatchableStore implements Watchable {
   }
 
   /** Returns whether every watcher has been told, as notify does. */
-  tellCollected(): boolean {
+  notifyCollected(): boolean {
     if (!this.#tellings.finish()) return this.#tellLater();
     this.#told();
     return true;
   }
 
   /** Calls `done` once every watcher has been told of the last revision. For use after notify has returned false. */
-  onceTold(done: () => void): void {
+  afterNotified(done: () => void): void {
     if (this.#unfinished === undefined) done();
     else this.#unfinished.done = done;
   }

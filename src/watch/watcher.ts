@@ -59,7 +59,7 @@ export interface WatcherStream {
   /** How many more small responses with events the channel would take. */
   readonly room: number;
   /**
-   * Whether the channel would take the response that it refused last. Until then, a victim without a batch would read
+   * Whether the channel would take the response that it rejected last. Until then, a victim without a batch would read
    * its events again and again for nothing.
    */
   readonly takesRefused: boolean;

@@ -2,13 +2,13 @@
 
 import type { Socket } from 'node:net';
 import { unreachable } from '../base/index.ts';
-import type { OnRefused, TlsPolicy } from '../tls/index.ts';
+import type { OnRejected, TlsPolicy } from '../tls/index.ts';
 import { HeldBytes } from './held-bytes.ts';
 import { HttpServer, type HttpServerOptions } from './http/server.ts';
 import { NativeServer } from './native/server.ts';
 import type { Place } from './place.ts';
 import { PortMux } from './port-mux.ts';
-import type { AnswerHttp, GrpcServer, GrpcServerOptions } from './server.ts';
+import type { GrpcServer, GrpcServerOptions, ServeHttp } from './server.ts';
 
 /** The HTTP/2 server under gRPC: `native` is ours, `grpc-js` the library. */
 export type WireKind = 'native' | 'grpc-js';
@@ -18,10 +18,10 @@ export interface ClientPortOptions {
   readonly grpc: GrpcServerOptions;
   readonly http: HttpServerOptions;
   /** Whether plain HTTP is also answered over HTTP/2. False if it has addresses of its own. */
-  readonly answersHttp2?: boolean;
+  readonly servesHttp2?: boolean;
   /** The limit for each address, see PortMuxOptions. */
   readonly connectionsMax?: number | undefined;
-  readonly onRefused?: OnRefused;
+  readonly onRejected?: OnRejected;
 }
 
 /** What one address of the port takes. */
@@ -42,7 +42,7 @@ export class ClientPort {
   readonly #prefersHttp2: boolean;
   readonly #grpc: GrpcServer;
   readonly #http: HttpServer;
-  readonly #gate: Pick<ClientPortOptions, 'connectionsMax' | 'onRefused'>;
+  readonly #gate: Pick<ClientPortOptions, 'connectionsMax' | 'onRejected'>;
   readonly #muxes: PortMux[] = [];
 
   private constructor(options: ClientPortOptions, grpc: GrpcServer, http: HttpServer) {
@@ -57,8 +57,8 @@ export class ClientPort {
   static async make(options: ClientPortOptions): Promise<ClientPort> {
     const held = new HeldBytes();
     const http = new HttpServer({ held, ...options.http });
-    const answer: AnswerHttp = (method, url) => http.answerHttp2(method, url);
-    const answers = options.answersHttp2 === false ? {} : { http: answer };
+    const answer: ServeHttp = (method, url) => http.serveHttp2(method, url);
+    const answers = options.servesHttp2 === false ? {} : { http: answer };
     const grpc = await grpcServer(options.wire, { held, ...options.grpc, ...answers });
     return new ClientPort(options, grpc, http);
   }
@@ -77,7 +77,7 @@ export class ClientPort {
       takesPlain,
       prefersHttp2: serves === undefined ? this.#prefersHttp2 : serves === 'grpc',
       connectionsMax: this.#gate.connectionsMax,
-      onRefused: this.#gate.onRefused,
+      onRejected: this.#gate.onRejected,
     });
     const listening = await mux.listenAt(place);
     this.#muxes.push(mux);

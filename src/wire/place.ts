@@ -23,13 +23,13 @@ const CAN_SHARE = MAJOR > 23 || (MAJOR === 23 && MINOR >= 1) || (MAJOR === 22 &&
 /** Resolves to the port; 0 for a Unix socket. Rejects if the place is not available. */
 export async function listenAt(server: Server, place: Place): Promise<number> {
   if ('held' in place) server.listen(place.held);
-  else await listenAnew(server, place);
+  else await listenAgain(server, place);
   // Rejects at an 'error' event.
   await once(server, 'listening');
   return 'path' in place ? 0 : (server.address() as AddressInfo).port;
 }
 
-async function listenAnew(server: Server, place: Exclude<Place, { readonly held: Server }>): Promise<void> {
+async function listenAgain(server: Server, place: Exclude<Place, { readonly held: Server }>): Promise<void> {
   if ('path' in place) await removeLeftOver(place.path);
   else if (place.reusePort === true && !CAN_SHARE) throw new Error('sharing a port needs Node 22.12 or later');
   server.listen(place);

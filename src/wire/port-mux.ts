@@ -6,7 +6,7 @@
  *     GET /health HTTP/1.1      HTTP/1, from the first byte that differs
  *     (nothing, for 10 s)       cut off
  *
- * Everything else goes to HTTP/1, which refuses it in words that a person can read.
+ * Everything else goes to HTTP/1, which rejects it in words that a person can read.
  *
  * The port waits for no more bytes than the preface has, and puts back what it has read. On a TLS port the handshake
  * comes first (tls/acceptor.ts), and the decrypted bytes are looked at: a client that agreed on `h2` begins with the
@@ -15,7 +15,7 @@
 
 import { createServer, type Server, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { addressOf, type OnRefused, TLS_HANDSHAKE, TlsAcceptor, type TlsPolicy } from '../tls/index.ts';
+import { addressOf, type OnRejected, TLS_HANDSHAKE, TlsAcceptor, type TlsPolicy } from '../tls/index.ts';
 import { Connections } from './connections.ts';
 import { PREFACE } from './native/frame.ts';
 import { listenAt, type Place } from './place.ts';
@@ -38,8 +38,8 @@ export interface PortMuxOptions {
   readonly prefersHttp2?: boolean;
   /** Connections that may be open at a time; further ones are cut off. */
   readonly connectionsMax?: number | undefined;
-  /** Called for each connection that is refused: too many, TLS on one end only, or not allowed. */
-  readonly onRefused?: OnRefused | undefined;
+  /** Called for each connection that is rejected: too many, TLS on one end only, or not allowed. */
+  readonly onRejected?: OnRejected | undefined;
 }
 
 export class PortMux {
@@ -48,13 +48,13 @@ export class PortMux {
   readonly #protocols: readonly string[];
   /** One for all connections, except on a Unix socket: see #doorFor. */
   readonly #doors = new Set<TlsAcceptor>();
-  readonly #onRefused: OnRefused;
+  readonly #onRejected: OnRejected;
   /** Connections that have not shown their protocol yet. */
   readonly #undecided = new Connections();
 
   constructor(options: PortMuxOptions) {
     this.#options = options;
-    this.#onRefused = options.onRefused ?? (() => {});
+    this.#onRejected = options.onRejected ?? (() => {});
     this.#protocols = options.prefersHttp2 === true ? ['h2', 'http/1.1'] : ['http/1.1', 'h2'];
     this.#server = createServer(
       { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: TCP_KEEPALIVE_MS },
@@ -68,7 +68,7 @@ export class PortMux {
       this.#server.maxConnections = connectionsMax;
       this.#server.on('drop', (dropped) => {
         const error = `there are ${connectionsMax} connections already, which is the limit`;
-        this.#onRefused({ address: `${dropped?.remoteAddress ?? '?'}:${dropped?.remotePort ?? 0}`, error });
+        this.#onRejected({ address: `${dropped?.remoteAddress ?? '?'}:${dropped?.remotePort ?? 0}`, error });
       });
     }
   }
@@ -113,7 +113,7 @@ export class PortMux {
       if (seen[0] === TLS_HANDSHAKE && !(socket instanceof TLSSocket)) {
         const { tls } = this.#options;
         if (tls !== undefined) return handTo((raw) => this.#secure(raw, tls));
-        this.#onRefused({ address: addressOf(socket), error: 'TLS on a port that does not speak it' });
+        this.#onRejected({ address: addressOf(socket), error: 'TLS on a port that does not speak it' });
         socket.destroy();
         return;
       }
@@ -148,7 +148,7 @@ export class PortMux {
     const isUnix = socket.remoteAddress === undefined;
     const [shared] = this.#doors;
     if (shared !== undefined && !isUnix) return shared;
-    const door = new TlsAcceptor(tls, this.#protocols, (secured) => this.accept(secured), this.#onRefused);
+    const door = new TlsAcceptor(tls, this.#protocols, (secured) => this.accept(secured), this.#onRejected);
     this.#doors.add(door);
     if (isUnix) socket.once('close', () => this.#doors.delete(door));
     return door;

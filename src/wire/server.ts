@@ -6,7 +6,7 @@
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../base/index.ts';
 import type { HeldBytes } from './held-bytes.ts';
-import type { HttpAnswer } from './http/route.ts';
+import type { HttpResponse } from './http/route.ts';
 import type { CallObserver } from './observer.ts';
 import type { Methods } from './port.ts';
 
@@ -23,14 +23,14 @@ export interface GrpcLimits {
 }
 
 /** Answers a request that is not gRPC, unless that needs HTTP/1. Never rejects. `url` is the path with its query. */
-export type AnswerHttp = (method: string, url: string) => Promise<HttpAnswer | 'http1Only'>;
+export type ServeHttp = (method: string, url: string) => Promise<HttpResponse | 'http1Only'>;
 
 export interface GrpcServerOptions extends GrpcLimits {
   readonly methods: Methods;
   readonly clock: Clock;
   readonly observer: CallObserver;
-  /** For clients that speak HTTP/2 but not gRPC, by servers that support it. Without it they are refused. */
-  readonly http?: AnswerHttp | undefined;
+  /** For clients that speak HTTP/2 but not gRPC, by servers that support it. Without it they are rejected. */
+  readonly http?: ServeHttp | undefined;
   /** Shared with other servers of the process, by servers that support it. By default each has its own. */
   readonly held?: HeldBytes | undefined;
   /** Called for errors that are bugs of the server. The client only sees Internal. */

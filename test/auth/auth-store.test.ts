@@ -24,7 +24,7 @@ const grant = (role: string, type: 'read' | 'write' | 'readwrite', key: Key, ran
   permission: { type, key, rangeEnd },
 });
 
-function refusal(work: () => void): ErrorCode | undefined {
+function rejection(work: () => void): ErrorCode | undefined {
   try {
     work();
     return undefined;
@@ -54,10 +54,10 @@ function peopled(state = new MemoryState()): AuthStore {
   return auth;
 }
 
-test('permissions decide what a user may do, and refusals have their own errors', () => {
+test('permissions decide what a user may do, and rejections have their own errors', () => {
   const auth = peopled();
   const asked = (caller: Caller, access: Access, key: Key, end: Key = ''): ErrorCode | undefined =>
-    refusal(() => auth.check(caller, access, rangeOf(key, end)));
+    rejection(() => auth.check(caller, access, rangeOf(key, end)));
   const alice = auth.callerNamed('alice');
   expect([
     asked(alice, 'read', 'a', 'f'),
@@ -93,8 +93,8 @@ test('each change raises the revision, and permissions are computed anew', () =>
   const before = auth.callerNamed('alice');
   auth.apply({ kind: 'authRoleRevokePermission', role: 'reader', range: { key: 'a', rangeEnd: 'f' } });
   expect(auth.revision).toBe(before.authRevision + 1);
-  expect(refusal(() => auth.check(before, 'read', rangeOf('b', '')))).toBe('oldAuthRevision');
-  expect(refusal(() => auth.checkUnmoved(before))).toBe('oldAuthRevision');
+  expect(rejection(() => auth.check(before, 'read', rangeOf('b', '')))).toBe('oldAuthRevision');
+  expect(rejection(() => auth.checkUnmoved(before))).toBe('oldAuthRevision');
   expect(auth.allows('alice', 'read', rangeOf('b', ''))).toBe(false);
   auth.apply({ kind: 'authRoleDelete', role: 'writer' });
   expect(auth.rolesOf('alice')).toEqual(['reader']);
@@ -103,20 +103,20 @@ test('each change raises the revision, and permissions are computed anew', () =>
 
 test('only root may change users and roles', () => {
   const auth = peopled();
-  expect(refusal(() => auth.checkAdmin(NOBODY))).toBe('userEmpty');
-  expect(refusal(() => auth.checkAdmin(auth.callerNamed('alice')))).toBe('permissionDenied');
-  expect(refusal(() => auth.checkAdmin(auth.callerNamed('gone')))).toBe('userNotFound');
-  expect(refusal(() => auth.checkAdmin(auth.callerNamed('root')))).toBeUndefined();
-  expect(refusal(() => auth.checkUserGet(auth.callerNamed('alice'), 'alice'))).toBeUndefined();
-  expect(refusal(() => auth.checkUserGet(auth.callerNamed('alice'), 'root'))).toBe('permissionDenied');
-  expect(refusal(() => auth.checkRoleGet(auth.callerNamed('alice'), 'reader'))).toBeUndefined();
-  expect(refusal(() => auth.checkRoleGet(auth.callerNamed('alice'), 'root'))).toBe('permissionDenied');
+  expect(rejection(() => auth.checkAdmin(NOBODY))).toBe('userEmpty');
+  expect(rejection(() => auth.checkAdmin(auth.callerNamed('alice')))).toBe('permissionDenied');
+  expect(rejection(() => auth.checkAdmin(auth.callerNamed('gone')))).toBe('userNotFound');
+  expect(rejection(() => auth.checkAdmin(auth.callerNamed('root')))).toBeUndefined();
+  expect(rejection(() => auth.checkUserGet(auth.callerNamed('alice'), 'alice'))).toBeUndefined();
+  expect(rejection(() => auth.checkUserGet(auth.callerNamed('alice'), 'root'))).toBe('permissionDenied');
+  expect(rejection(() => auth.checkRoleGet(auth.callerNamed('alice'), 'reader'))).toBeUndefined();
+  expect(rejection(() => auth.checkRoleGet(auth.callerNamed('alice'), 'root'))).toBe('permissionDenied');
   auth.apply({ kind: 'authDisable' });
-  expect(refusal(() => auth.checkAdmin(NOBODY))).toBeUndefined();
+  expect(rejection(() => auth.checkAdmin(NOBODY))).toBeUndefined();
   expect(auth.allows('gone', 'write', rangeOf('x', ''))).toBe(true);
 });
 
-const REFUSALS: readonly (readonly [AuthRequest, ErrorCode])[] = [
+const REJECTIONS: readonly (readonly [AuthRequest, ErrorCode])[] = [
   [addUser(''), 'userEmpty'],
   [addUser('alice'), 'userExists'],
   [{ kind: 'authUserDelete', name: 'gone' }, 'userNotFound'],
@@ -141,27 +141,27 @@ const REFUSALS: readonly (readonly [AuthRequest, ErrorCode])[] = [
   [{ kind: 'authenticate', name: 'gone', token: 't' }, 'authFailed'],
 ];
 
-test.each(REFUSALS)('%o is refused as %s, and changes nothing', (request, code) => {
+test.each(REJECTIONS)('%o is refused as %s, and changes nothing', (request, code) => {
   const state = new MemoryState();
   const auth = peopled(state);
   const before = [auth.revision, state.bytesPut];
-  expect(refusal(() => auth.apply(request))).toBe(code);
+  expect(rejection(() => auth.apply(request))).toBe(code);
   expect([auth.revision, state.bytesPut]).toEqual(before);
 });
 
 test('auth needs a user root with the role root', () => {
   const auth = new AuthStore(new MemoryState());
   expect(auth.revision).toBe(1);
-  expect(refusal(() => auth.apply({ kind: 'authEnable' }))).toBe('rootUserMissing');
+  expect(rejection(() => auth.apply({ kind: 'authEnable' }))).toBe('rootUserMissing');
   auth.apply(addUser('root'));
-  expect(refusal(() => auth.apply({ kind: 'authEnable' }))).toBe('rootRoleMissing');
+  expect(rejection(() => auth.apply({ kind: 'authEnable' }))).toBe('rootRoleMissing');
   auth.apply(grantRole('root', 'root'));
   auth.apply({ kind: 'authEnable' });
   expect([auth.enabled, auth.revision]).toEqual([true, 3]);
-  expect(refusal(() => auth.apply({ kind: 'authenticate', name: 'root', token: 't' }))).toBeUndefined();
+  expect(rejection(() => auth.apply({ kind: 'authenticate', name: 'root', token: 't' }))).toBeUndefined();
   auth.apply({ kind: 'authDisable' });
   expect([auth.enabled, auth.revision]).toEqual([false, 4]);
-  expect(refusal(() => auth.apply({ kind: 'authenticate', name: 'root', token: 't' }))).toBe('authNotEnabled');
+  expect(rejection(() => auth.apply({ kind: 'authenticate', name: 'root', token: 't' }))).toBe('authNotEnabled');
 });
 
 test('a permission that is granted again replaces the first one', () => {

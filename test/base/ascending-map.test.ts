@@ -40,7 +40,7 @@ test('it is a Map', () => {
   );
 });
 
-test('a key that does not ascend is refused', () => {
+test('a key that does not ascend is rejected', () => {
   const map = new AscendingMap<Value>();
   map.set(5, { name: 5 });
   expect(() => map.set(5, { name: 5 })).toThrow('ascend');

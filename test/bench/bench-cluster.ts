@@ -43,7 +43,7 @@ export class BenchCluster implements AsyncDisposable {
     return this.#members;
   }
 
-  /** The processor time of all members. */
+  /** The CPU time of all members. */
   get processorMs(): number {
     return this.#members.reduce((sum, member) => sum + member.processorMs, 0);
   }

@@ -141,7 +141,7 @@ test('a bench that is stopped ends its server and removes its files', async ({ s
   while (await isListening(PORT)) await sleep(10);
 });
 
-test('a refusal with HTTP 200 is not counted as a success', async ({ skip }) => {
+test('a rejection with HTTP 200 is not counted as a success', async ({ skip }) => {
   const why = missing();
   if (why !== undefined) skip(why);
   await using server = await BenchServer.start({

@@ -34,7 +34,7 @@ export interface WatchJob {
   readonly port: number;
   /** Where to put, if not there: another member. */
   readonly putPort?: number;
-  /** The server's pid, for its processor time. */
+  /** The server's pid, for its CPU time. */
   readonly pid: number;
   readonly watchers: WatcherPlan;
   readonly pace: Pace;
@@ -93,7 +93,7 @@ export interface LeaseResult {
 export interface MillionJob {
   readonly kind: 'million';
   readonly port: number;
-  /** The server's pid, for its processor time. */
+  /** The server's pid, for its CPU time. */
   readonly pid: number;
   readonly plan: MillionPlan;
 }
@@ -122,7 +122,7 @@ export interface WatchResult {
   /** From a put to the last watcher that hears of it; 0 if the puts have no fixed pace. */
   readonly lastP50Ms: number;
   readonly lastP99Ms: number;
-  /** Processor time of the server. */
+  /** CPU time of the server. */
   readonly serverUsPerEvent: number;
   /** Share of one processor that the load process used: near 1, it measured itself. */
   readonly clientBusy: number;

@@ -50,7 +50,7 @@ export interface KindResult {
 export interface MillionResult {
   readonly kinds: readonly KindResult[];
   readonly events: number;
-  /** Processor time of the server from the first put until all had received all. */
+  /** CPU time of the server from the first put until all had received all. */
   readonly serverMs: number;
   /** The same of this process. */
   readonly clientMs: number;

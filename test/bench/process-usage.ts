@@ -1,9 +1,9 @@
-/** The memory and processor time of a process in any language, from Linux's /proc. */
+/** The memory and CPU time of a process in any language, from Linux's /proc. */
 
 import { readFileSync } from 'node:fs';
 
 /**
- * The kernel counts processor time in hundredths of a second for programs (USER_HZ), on every architecture that Node
+ * The kernel counts CPU time in hundredths of a second for programs (USER_HZ), on every architecture that Node
  * runs on.
  */
 const TICK_MS = 10;

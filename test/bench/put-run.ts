@@ -40,7 +40,7 @@ export interface PutTarget {
 export interface PutsMade {
   readonly perSecond: number;
   readonly p50Ms: number;
-  /** Processor time of the server. */
+  /** CPU time of the server. */
   readonly usPerPut: number;
 }
 

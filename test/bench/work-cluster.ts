@@ -1,6 +1,6 @@
 /**
  * Three members at full load. Puts go to the leader, as etcd's own benchmark has it; linearizable ranges to all. Then a
- * follower that missed many writes comes back, and then leaders are killed. Processor time is that of all three.
+ * follower that missed many writes comes back, and then leaders are killed. CPU time is that of all three.
  */
 
 import type { BenchCluster } from './bench-cluster.ts';

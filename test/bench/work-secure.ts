@@ -1,7 +1,7 @@
 /**
  * The cost of TLS and of permissions: the same puts in plain text, over TLS, and in plain text by a user with a simple
  * token who may put only this key. All three run on one server, which has a port for each. Each run begins with a
- * hundred connections, so the processor time of TLS includes their handshakes.
+ * hundred connections, so the CPU time of TLS includes their handshakes.
  */
 
 import { etcdserverpb } from '../../src/gen/etcd.js';

@@ -40,7 +40,7 @@ test('only a field that the constructor always sets loses its declaration', () =
   expect(resultOf(`${withPlainMembers('a.js', code)} Object.keys(new A()).join();`)).toBe('$b,$c,$a');
 });
 
-test('code whose meaning would change is refused', () => {
+test('code whose meaning would change is rejected', () => {
   expect(() => withPlainMembers('a.js', 'class A { #n; $n; }')).toThrow('a.js: $n begins with $');
   expect(() => withPlainMembers('a.js', 'class A { #n; a(b) { return #n in b; } }')).toThrow('use instanceof');
 });

@@ -7,7 +7,7 @@ import { readReplicaFlags } from '../../src/config/replica-flags.ts';
 const RUNTIME = { node: 'v20.20.2', platform: 'linux', architecture: 'x64', version: '0.1.0', commit: undefined };
 const UPSTREAM = '--upstream=http://etcd-1:2379';
 
-async function refusal(...argv: string[]): Promise<string> {
+async function rejection(...argv: string[]): Promise<string> {
   let said = '';
   const code = await replicaCommand(argv, RUNTIME, {
     environment: {},
@@ -41,7 +41,7 @@ test.each([
     '--upstream: http://127.0.0.1:2379 is where the replica itself listens',
   ],
 ])('%j is refused', async (argv, reason) => {
-  expect(await refusal(...argv)).toContain(reason);
+  expect(await rejection(...argv)).toContain(reason);
 });
 
 test('flags with one dash may stand in any order', () => {

@@ -12,7 +12,7 @@ import { SnapshotFile } from '../../src/cli/snapshot/snapshot-file.ts';
 import { restoreFile } from '../../src/cli/snapshot/snapshot-restore.ts';
 import { snapshotStatus } from '../../src/cli/snapshot/snapshot-status.ts';
 import { AppliedState } from '../../src/node/apply/applied-state.ts';
-import { LevelTables, NodeDisk } from '../../src/storage/index.ts';
+import { LevelDatabases, NodeDisk } from '../../src/storage/index.ts';
 import { keysAt, restored, withSample } from '../support/restored-state.ts';
 
 const SAMPLES = [
@@ -81,7 +81,7 @@ test('a database that was copied is restored without a hash check', async () => 
   });
 });
 
-test('a directory is refused with what to do with it', async () => {
+test('a directory is rejected with what to do with it', async () => {
   await withSample(SAMPLES[0][1], async (_, directory) => {
     await mkdir(join(directory, 'member'), { recursive: true });
     await expect(snapshotStatus(directory, 'simple')).rejects.toThrow('is a directory. The database of an etcd is');
@@ -101,13 +101,13 @@ test('a member that has started while the file was unpacked keeps its data', asy
       await mkdir(join(directory, 'member/wal'), { recursive: true });
       return await SnapshotFile.open(path);
     });
-    const refusal = await restore(file, directory).catch(String);
+    const rejection = await restore(file, directory).catch(String);
     expect(await readdir(join(directory, 'member'))).toEqual(['wal']);
-    expect(refusal).toContain('not empty');
+    expect(rejection).toContain('not empty');
   });
 });
 
-test('of two restores into one directory, one is refused and leaves the other alone', async () => {
+test('of two restores into one directory, one is rejected and leaves the other alone', async () => {
   await withSample(SAMPLES[0][1], async (file, directory) => {
     const ends = await Promise.allSettled([restore(file, directory), restore(file, directory)]);
     expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
@@ -117,7 +117,7 @@ test('of two restores into one directory, one is refused and leaves the other al
 
 test('a restore that fails late closes its stores', async () => {
   await withSample(SAMPLES[0][1], async (file, directory) => {
-    const opened = vi.spyOn(LevelTables.prototype, 'open');
+    const opened = vi.spyOn(LevelDatabases.prototype, 'open');
     vi.spyOn(AppliedState, 'load').mockRejectedValueOnce(new Error('no memory'));
     await expect(restore(file, directory, 1)).rejects.toThrow('no memory');
     expect(opened).toHaveBeenCalledTimes(2);

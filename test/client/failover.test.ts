@@ -1,4 +1,4 @@
-/** A client uses another member if one hangs, refuses or is away, and repeats no write that may have had an effect. */
+/** A client uses another member if one hangs, rejects or is away, and repeats no write that may have had an effect. */
 
 import { createServer, type Socket } from 'node:net';
 import { afterAll, expect, test } from 'vitest';
@@ -96,7 +96,7 @@ test.concurrent('a member that cannot write is not used again', async () => {
   expect(putsOf(all)).toEqual([1, 5]);
 });
 
-test.concurrent('if no member can write, each is tried once, and the refusal is returned', async () => {
+test.concurrent('if no member can write, each is tried once, and the rejection is returned', async () => {
   const full = refuse(14, 'etcdserver: the log cannot be written');
   const all = await world(full, full);
   expect(await failureOf(all.client.put('a', '1'))).toMatchObject({ code: 'logFailed', definite: true });
@@ -111,7 +111,7 @@ test.concurrent('a write with an unknown outcome is not repeated, and its member
   expect(putsOf(all)).toEqual([1, 1]);
 });
 
-test.concurrent('a write whose stream is refused had no effect, and goes to another member', async () => {
+test.concurrent('a write whose stream is rejected had no effect, and goes to another member', async () => {
   const all = await world((stream) => stream.close(REFUSED_STREAM), answer);
   await all.client.put('a', '1');
   expect(putsOf(all)).toEqual([1, 1]);
@@ -220,8 +220,10 @@ test.concurrent.for(['resume', 'cancel'] as const)('a paused stream ends only af
 });
 
 test.concurrent('a view that may read but not watch says why', async ({ expect }) => {
-  const refusal = refuse(Status.permissionDenied, 'no watches');
-  const { client, members } = await world((stream, method) => (method === 'Watch' ? refusal : answer)(stream, method));
+  const rejection = refuse(Status.permissionDenied, 'no watches');
+  const { client, members } = await world((stream, method) =>
+    (method === 'Watch' ? rejection : answer)(stream, method),
+  );
   await using view = await client.view('a');
   await expect.poll(() => members[0]?.called.filter((method) => method === 'Watch').length).toBeGreaterThan(1);
   expect(view.failure?.message).toBe('no watches');

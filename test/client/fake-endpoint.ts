@@ -1,4 +1,4 @@
-/** A server that speaks gRPC and does with a call what a test wants: answer, refuse, or stay silent. */
+/** A server that speaks gRPC and does with a call what a test wants: answer, reject, or stay silent. */
 
 import { createServer, type Http2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';

@@ -1,16 +1,16 @@
 import { expect, test, vi } from 'vitest';
-import { Pulse, SILENCE_MS } from '../../src/client/transport/health-probe.ts';
+import { HealthProbe, SILENCE_MS } from '../../src/client/transport/health-probe.ts';
 import { signal } from '../support/signal.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 test('a member whose health gets no answer hangs only if nothing else comes', async () => {
   const clock = new SimulatedClock();
   const health = signal<boolean>();
-  const pulse = new Pulse(clock, () => health.promise);
+  const healthProbe = new HealthProbe(clock, () => health.promise);
   const hangs = vi.fn<() => void>();
-  pulse.wait(hangs);
+  healthProbe.wait(hangs);
   clock.advance(SILENCE_MS + 1);
-  pulse.heard();
+  healthProbe.heard();
   health.resolve(false);
   await health.promise;
   expect(hangs).not.toHaveBeenCalled();

@@ -186,7 +186,7 @@ describe('other values', () => {
     );
   });
 
-  test('a value of an operation is refused where it is given', () => {
+  test('a value of an operation is rejected where it is given', () => {
     expect(() => put('n', given(5))).toThrow('the value must be text or bytes');
   });
 

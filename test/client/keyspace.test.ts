@@ -36,7 +36,7 @@ test('a range within a prefix has the same keys as in a separate store', () => {
   );
 });
 
-test('an empty key stays empty within a prefix, and the server refuses it', () => {
+test('an empty key stays empty within a prefix, and the server rejects it', () => {
   const space = new Keyspace(Buffer.from('team/'));
   expect(space.range('', {}).key).toHaveLength(0);
   expect(space.range('', { end: 'x' }).key).toHaveLength(0);

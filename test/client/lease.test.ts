@@ -67,7 +67,7 @@ describe.each(installed())('leases of the client against $name', (target) => {
     expect([await read(), registration.isRegistered]).toEqual([undefined, false]);
   });
 
-  test.concurrent('a registration ends with its client, and is refused without a server', async () => {
+  test.concurrent('a registration ends with its client, and is rejected without a server', async () => {
     const other = connect({ endpoints: [server.server.endpoint] });
     const registration = await other.register('services/2', 'here', { ttl: 2 });
     other.close();

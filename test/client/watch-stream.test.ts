@@ -22,8 +22,8 @@ test('a watch that begins while the client gets another token waits for the stre
   } as unknown as Transport;
   const stream = new WatchStream(transport, WHOLE_STORE, () => undefined);
   stream.watch('a');
-  const refusal = { created: true, canceled: true, cancel_reason: 'etcdserver: invalid auth token' };
-  opened[0]?.onMessage(pb.WatchResponse.encode(refusal).finish());
+  const rejection = { created: true, canceled: true, cancel_reason: 'etcdserver: invalid auth token' };
+  opened[0]?.onMessage(pb.WatchResponse.encode(rejection).finish());
   stream.watch('b');
   expect(opened).toHaveLength(1);
   renewed.resolve();

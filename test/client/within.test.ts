@@ -131,10 +131,10 @@ test.each([60_000, '60000'])(
   'an update is repeated until a deadline of %j, its own or that of its client',
   async (ms) => {
     const deadlineMs = ms as number;
-    await using patient = connect({ endpoints: [server.server.endpoint], deadlineMs });
+    await using lazyCommit = connect({ endpoints: [server.server.endpoint], deadlineMs });
     for (const [who, options] of [
       [client, { deadlineMs }],
-      [patient, {}],
+      [lazyCommit, {}],
     ] as const) {
       using now = vi.spyOn(REAL_CLOCK, 'now');
       let attempts = 0;

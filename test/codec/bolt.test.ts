@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Bytes, bytesOf, keyOf } from '../../src/base/index.ts';
-import { BoltDamagedError, BoltReader, type BoltSource, BoltWriter } from '../../src/codec/index.ts';
+import { BoltCorruptError, BoltReader, type BoltSource, BoltWriter } from '../../src/codec/index.ts';
 
 const SEED = Number(process.env['BOLT_SEED'] ?? 20_261_218);
 const RUNS = Number(process.env['BOLT_RUNS'] ?? 150);
@@ -110,13 +110,13 @@ test('a branch has at least two children, however many leaves there are', () => 
   }
 });
 
-test('a changed or cut file is read correctly, or reported as damaged', () => {
+test('a changed or cut file is read correctly, or reported as corrupt', () => {
   const file = written(new Map([['key', rowsOf(Array.from({ length: 40 }, (_, i) => [i, 70 * i]))]]));
   const tryToRead = (damaged: Bytes, what: string): void => {
     try {
       read(damaged);
     } catch (error) {
-      expect(error, what).toBeInstanceOf(BoltDamagedError);
+      expect(error, what).toBeInstanceOf(BoltCorruptError);
     }
   };
   for (let at = 0; at < file.length; at++) {
@@ -125,6 +125,6 @@ test('a changed or cut file is read correctly, or reported as damaged', () => {
     const damaged = Buffer.from(file);
     damaged[at] = (damaged[at] ?? 0) ^ (1 << (at % 8));
     tryToRead(damaged, `byte ${at}`);
-    expect(() => read(file.subarray(0, at)), `until ${at}`).toThrow(BoltDamagedError);
+    expect(() => read(file.subarray(0, at)), `until ${at}`).toThrow(BoltCorruptError);
   }
 });

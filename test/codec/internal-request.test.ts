@@ -74,7 +74,7 @@ test('an id of more bits than ours has no owner', () => {
   expect(decodeInternalRequest(encoded).id).toBe(0);
 });
 
-test('garbage is decoded as an entry, or refused with a ProtocolError', () => {
+test('garbage is decoded as an entry, or rejected with a ProtocolError', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       try {

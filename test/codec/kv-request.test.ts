@@ -207,7 +207,7 @@ test('a CompactionRequest is read', () => {
   expect(decodeCompaction(encoded)).toEqual({ kind: 'compaction', revision: -7, physical: true });
 });
 
-test('a cut or changed request is refused, or is another valid request', () => {
+test('a cut or changed request is rejected, or is another valid request', () => {
   fc.assert(
     fc.property(txnRequest, fc.nat(), fc.nat(255), fc.boolean(), (request, where, byte, cut) => {
       const encoded = Buffer.from(pb.TxnRequest.encode(pb.TxnRequest.fromObject(request)).finish());

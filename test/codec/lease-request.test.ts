@@ -2,23 +2,23 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { keyOf } from '../../src/base/index.ts';
 import {
-  decodeAddressedQuestion,
+  decodeAddressedRequest,
   decodeLeaseCheckpoint,
   decodeLeaseGrant,
   decodeLeaseKeepAlive,
   decodeLeaseRevoke,
-  decodePeerAnswer,
-  decodePeerQuestion,
-  encodeAddressedQuestion,
+  decodePeerRequest,
+  decodePeerResponse,
+  encodeAddressedRequest,
   encodeLeaseCheckpoint,
   encodeLeaseGrant,
   encodeLeaseKeepAlive,
   encodeLeaseResponse,
   encodeLeaseRevoke,
-  encodePeerAnswer,
-  encodePeerQuestion,
-  type PeerAnswer,
-  type PeerQuestion,
+  encodePeerRequest,
+  encodePeerResponse,
+  type PeerRequest,
+  type PeerResponse,
 } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 
@@ -77,10 +77,10 @@ test('keepalives and their answers are those of etcd’s protocol', () => {
 });
 
 test('questions between members and their answers survive encoding and decoding', () => {
-  const question: fc.Arbitrary<PeerQuestion> = fc.oneof(
+  const question: fc.Arbitrary<PeerRequest> = fc.oneof(
     fc.record({ kind: fc.constant('renewLeases' as const), ids: fc.array(id) }),
     fc.record({ kind: fc.constant('leaseTime' as const), id, withKeys: fc.boolean() }),
-    fc.constant<PeerQuestion>({ kind: 'report' }),
+    fc.constant<PeerRequest>({ kind: 'report' }),
     fc.record({ kind: fc.constant('hash' as const), revision: fc.maxSafeNat() }),
   );
   const key = fc.uint8Array({ maxLength: 5 }).map(keyOf);
@@ -106,26 +106,26 @@ test('questions between members and their answers survive encoding and decoding'
   });
   const hash = fc.record({ hash: fc.nat(2 ** 32 - 1), compactRevision: fc.integer({ min: -1 }) });
   const storeHash = fc.oneof(hash, fc.constant('hashing' as const), fc.constant(undefined));
-  const answer: fc.Arbitrary<PeerAnswer> = fc.oneof(
+  const answer: fc.Arbitrary<PeerResponse> = fc.oneof(
     fc.record({ kind: fc.constant('renewedLeases' as const), ttls: fc.array(ttl) }),
     fc.record({ kind: fc.constant('leaseTime' as const), time }),
     fc.record({ kind: fc.constant('report' as const), report: memberReport }),
     fc.record({ kind: fc.constant('hash' as const), hash: storeHash }),
-    fc.constant<PeerAnswer>({ kind: 'refused' }),
+    fc.constant<PeerResponse>({ kind: 'refused' }),
   );
   fc.assert(
     fc.property(question, answer, (asked, answered) => {
       const hello = { clusterId: 1n, from: 2n, to: 3n, protocol: 1 };
-      const sent = decodeAddressedQuestion(encodeAddressedQuestion({ hello, question: encodePeerQuestion(asked) }));
+      const sent = decodeAddressedRequest(encodeAddressedRequest({ hello, question: encodePeerRequest(asked) }));
       expect(sent.hello).toEqual(hello);
-      expect(decodePeerQuestion(sent.question)).toEqual(asked);
-      expect(decodePeerAnswer(encodePeerAnswer(answered))).toEqual(answered);
+      expect(decodePeerRequest(sent.question)).toEqual(asked);
+      expect(decodePeerResponse(encodePeerResponse(answered))).toEqual(answered);
     }),
     { seed: 52, numRuns: 300 },
   );
 });
 
 test('questions and answers of a newer version are recognized as unknown', () => {
-  expect(decodePeerQuestion(Uint8Array.of(0x7a, 0))).toBeUndefined();
-  expect(decodePeerAnswer(Uint8Array.of(0x7a, 0))).toEqual({ kind: 'refused' });
+  expect(decodePeerRequest(Uint8Array.of(0x7a, 0))).toBeUndefined();
+  expect(decodePeerResponse(Uint8Array.of(0x7a, 0))).toEqual({ kind: 'refused' });
 });

@@ -118,7 +118,7 @@ function readAnyhow(bytes: Uint8Array, choice: (field: number) => number): void 
   }
 }
 
-test('garbage is decoded as a message, or refused with a ProtocolError', () => {
+test('garbage is decoded as a message, or rejected with a ProtocolError', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), fc.infiniteStream(fc.nat(5)), (bytes, choices) => {
       // Bytes beyond the end must not be looked at: they would end any number.
@@ -156,7 +156,7 @@ test.each([
   }).toThrow(new ProtocolError(text));
 });
 
-test('a field of another type than asked for is refused', () => {
+test('a field of another type than asked for is rejected', () => {
   const reader = new ProtoReader(Uint8Array.from([0x08, 5]));
   reader.next();
   expect(() => reader.bytes()).toThrow(new ProtocolError('proto: wrong wireType = 0 for field 1'));

@@ -61,7 +61,7 @@ const body: fc.Arbitrary<MessageBody> = fc.oneof(
     commit: number,
     quiet: fc.boolean(),
   }),
-  fc.record({ kind: fc.constant('appendEntriesAccepted' as const), index: number, patient: fc.boolean() }),
+  fc.record({ kind: fc.constant('appendEntriesAccepted' as const), index: number, lazyCommit: fc.boolean() }),
   fc.record({
     kind: fc.constant('appendEntriesRejected' as const),
     prevIndex: number,
@@ -76,10 +76,14 @@ const body: fc.Arbitrary<MessageBody> = fc.oneof(
   }),
   fc.record({ kind: fc.constant('timeoutNow' as const) }),
   fc.record({ kind: fc.constant('transferLeadership' as const), target: id }),
-  fc.record({ kind: fc.constant('propose' as const), ticket: number, proposals: fc.array(proposal, { maxLength: 3 }) }),
+  fc.record({
+    kind: fc.constant('propose' as const),
+    requestId: number,
+    proposals: fc.array(proposal, { maxLength: 3 }),
+  }),
   fc.record({
     kind: fc.constant('proposeResponse' as const),
-    ticket: number,
+    requestId: number,
     answer: fc.oneof(
       fc.record({ kind: fc.constant('appended' as const), index: number, term: number }),
       fc.record({
@@ -88,10 +92,10 @@ const body: fc.Arbitrary<MessageBody> = fc.oneof(
       }),
     ),
   }),
-  fc.record({ kind: fc.constant('readIndex' as const), ticket: number }),
+  fc.record({ kind: fc.constant('readIndex' as const), requestId: number }),
   fc.record({
     kind: fc.constant('readIndexResponse' as const),
-    ticket: number,
+    requestId: number,
     index: fc.option(number, { nil: undefined }),
   }),
 );
@@ -137,7 +141,7 @@ const readOrRefused = (bytes: Uint8Array): void => {
   }
 };
 
-test('garbage and cut messages are refused, or read as a message', () => {
+test('garbage and cut messages are rejected, or read as a message', () => {
   fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), readOrRefused), { seed: 9, numRuns: 3000 });
   fc.assert(
     fc.property(message, fc.nat(), (sent, cut) => {

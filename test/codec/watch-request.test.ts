@@ -85,7 +85,7 @@ test('an id keeps all of its bits in a cancellation', () => {
   expect(decodeWatchRequest(encoded.finish())).toEqual({ kind: 'cancel', watchId });
 });
 
-test('a cut or changed request is refused, or read as the generated class reads it', () => {
+test('a cut or changed request is rejected, or read as the generated class reads it', () => {
   let refused = 0;
   let read = 0;
   fc.assert(

@@ -206,7 +206,7 @@ export const CHAPTERS: Readonly<Record<string, readonly Command[]>> = {
     c('get --prefix n'),
   ],
   // The last chapter. It ends as it began, with auth off and no users. Left out is what 3.4 does differently from 3.7:
-  // it shows the keys of a lease to users who may not read them, and has its own text for refused hashes.
+  // it shows the keys of a lease to users who may not read them, and has its own text for rejected hashes.
   auth: [
     c('auth enable'),
     c('auth disable'),

@@ -106,7 +106,7 @@ const EXCHANGES: readonly (readonly [path: string, body: string])[] = [
   ['/v3/auth/authenticate', '{"name":"u","password":"the-password-of-nobody"}'],
 ];
 
-/** For etcd 3.6 and later. Older versions take the last of two values, and refuse numbers such as '1e0'. */
+/** For etcd 3.6 and later. Older versions take the last of two values, and reject numbers such as '1e0'. */
 const SINCE_3_6: typeof EXCHANGES = [
   ['/v3/kv/range', 'null'],
   ['/v3/kv/txn', `{"success":[{"request_put":{"key":"${KEY}"},"request_range":{"key":"${KEY}"}}]}`],
@@ -127,7 +127,7 @@ const SINCE_3_6: typeof EXCHANGES = [
   ['/v3/auth/role/add', '{"name":"\\ud800"}'],
 ];
 
-/** Mistakes that etcd refuses up to 3.5 and ignores, or words differently, since 3.6. Watchraft refuses them. */
+/** Mistakes that etcd rejects up to 3.5 and ignores, or words differently, since 3.6. Watchraft rejects them. */
 const REFUSED_AS_BEFORE: ReadonlySet<string> = new Set([`{"key":"${KEY}","sort_order":"NOPE"}`, '{"ID":"x"}']);
 
 /** The lines of a stream, as they come. */
@@ -222,9 +222,9 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     expect(actual.map(comparable)).toEqual(expected.map(comparable));
     // A stream has its errors in an object, also if there is nothing else in it. Older versions have another text.
     const snapshot = (server: ServerProcess): Promise<Said> => post(server, '/v3/maintenance/snapshot', '{}');
-    const refusal = { status: 400, lines: [{ error: { code: 3, message: 'etcdserver: user name is empty' } }] };
-    expect(await snapshot(ours.server)).toMatchObject(refusal);
-    if (isNewGateway) expect(await snapshot(theirs.server)).toMatchObject(refusal);
+    const rejection = { status: 400, lines: [{ error: { code: 3, message: 'etcdserver: user name is empty' } }] };
+    expect(await snapshot(ours.server)).toMatchObject(rejection);
+    if (isNewGateway) expect(await snapshot(theirs.server)).toMatchObject(rejection);
   });
 });
 

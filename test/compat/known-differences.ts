@@ -72,7 +72,7 @@ export type DifferenceName =
   | 'deadLease'
   | 'noPasswordUser';
 
-/** The answer to a watch that is refused. */
+/** The answer to a watch that is rejected. */
 const refusedWatch = (reference: Outcome, reason: string): Outcome => ({
   answers: answers(reference).map(({ header = {} }) => ({
     header,

@@ -43,7 +43,7 @@ function valueOf(prng: Prng): Bytes {
   return bytes.map(() => below(prng, 256));
 }
 
-/** Some operations on as many keys: etcd refuses a transaction that puts a key twice. */
+/** Some operations on as many keys: etcd rejects a transaction that puts a key twice. */
 function operations(prng: Prng, leases: ReadonlySet<bigint>): Operation[] {
   const keys = new Set(Array.from({ length: 1 + below(prng, 6) }, () => keyOf(prng)));
   return Array.from(keys, (key) => {

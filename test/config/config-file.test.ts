@@ -1,7 +1,7 @@
 /** Configuration files, as programs and people write them. */
 
 import { expect, test } from 'vitest';
-import { fromFile, refusal, serve } from '../support/parsed-flags.ts';
+import { fromFile, rejection, serve } from '../support/parsed-flags.ts';
 
 test('with a configuration file, flags and variables are ignored', () => {
   const file = `
@@ -92,12 +92,12 @@ test.each([
   ['log-level: loud', 'c.yml: unknown level "loud": debug, info, warn, error, panic, fatal are known.'],
   ['client-transport-security: x', 'c.yml: line 1: client-transport-security must be a mapping.'],
 ])('a bad config file ends with 1: %s', (text, problem) => {
-  expect(refusal(['--config-file=c.yml'], fromFile(text))).toBe(problem);
+  expect(rejection(['--config-file=c.yml'], fromFile(text))).toBe(problem);
 });
 
 test('a configuration file that is missing or not YAML is named', () => {
-  expect(refusal(['--config-file=none.yml'])).toMatch(/^cannot read the config file: ENOENT.*none\.yml/);
-  const problem = refusal(['--config-file=c.yml'], fromFile('name: n1\ndiscovery-password: [secret'));
+  expect(rejection(['--config-file=none.yml'])).toMatch(/^cannot read the config file: ENOENT.*none\.yml/);
+  const problem = rejection(['--config-file=c.yml'], fromFile('name: n1\ndiscovery-password: [secret'));
   expect(problem).toMatch(/^c\.yml: line 2: Flow sequence/);
   expect(problem).not.toContain('secret');
 });

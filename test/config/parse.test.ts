@@ -3,7 +3,7 @@ import { FLAGS, SECTIONS, variableOf } from '../../src/config/flags/flag-table.t
 import { bootstrapProblem } from '../../src/config/index.ts';
 import { PEER_MESSAGE_BYTES_MAX } from '../../src/peer/index.ts';
 import { receiveBytesMax } from '../../src/rpc/index.ts';
-import { fromFile, refusal, run, serve } from '../support/parsed-flags.ts';
+import { fromFile, rejection, run, serve } from '../support/parsed-flags.ts';
 
 const portTls = (side: string, checkAddress: boolean): object => ({
   side,
@@ -181,15 +181,15 @@ test('every request that is accepted fits into a message between members', () =>
   ]);
 });
 
-test('a flag without effect causes a warning with the reason; one that cannot be honoured is refused', () => {
+test('a flag without effect causes a warning with the reason; one that cannot be honoured is rejected', () => {
   const idle = ['--max-wals=9', '--pre-vote=false', '--experimental-downgrade-check-time=1s', '--snapshot'];
   expect(serve(idle).notes).toEqual([
     'warn: flags that have no effect {"--max-wals":"the log keeps what it needs","--pre-vote":"always so",' +
       '"--downgrade-check-time":"it is known at once","--snapshot":"etcd ignores it, too"}',
   ]);
-  expect(refusal(['--enable-v2'])).toBe('--enable-v2 cannot be had: the v2 API is not served.');
-  expect(refusal(['--proxy=on'])).toBe('--proxy cannot be had: there is no v2 proxy.');
-  expect(refusal(['--discovery=https://discovery.example/x'])).toBe(
+  expect(rejection(['--enable-v2'])).toBe('--enable-v2 cannot be had: the v2 API is not served.');
+  expect(rejection(['--proxy=on'])).toBe('--proxy cannot be had: there is no v2 proxy.');
+  expect(rejection(['--discovery=https://discovery.example/x'])).toBe(
     '--discovery cannot be had: use --discovery-endpoints.',
   );
 });
@@ -298,7 +298,7 @@ test.each([
     'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv".',
   ],
 ])('what cannot be done ends with 1 and an error in the log: %s', (line, problem) => {
-  expect(refusal(line.split(' '))).toBe(problem);
+  expect(rejection(line.split(' '))).toBe(problem);
 });
 
 test('an empty value means the default where it does in etcd', () => {
@@ -319,11 +319,11 @@ test('an empty value means the default where it does in etcd', () => {
 
 test('the election timeout must be at least five heartbeats, and is bounded', () => {
   expect(serve(['--heartbeat-interval=100', '--election-timeout=500']).config.electionMs).toBe(500);
-  expect(refusal(['--heartbeat-interval=100', '--election-timeout=499'])).toMatch(
+  expect(rejection(['--heartbeat-interval=100', '--election-timeout=499'])).toMatch(
     /^--election-timeout\[499ms\] should/,
   );
   expect(serve(['--election-timeout=50000']).config.electionMs).toBe(50_000);
-  expect(refusal(['--election-timeout=50001'])).toMatch(/^--election-timeout\[50001ms\] is too long/);
+  expect(rejection(['--election-timeout=50001'])).toMatch(/^--election-timeout\[50001ms\] is too long/);
 });
 
 test('a flag overrides its variable; unknown variables cause a warning without their values', () => {
@@ -360,7 +360,7 @@ test('ETCD_VERSION is not a flag, and quotes and line ends around values are rem
 });
 
 test('a bad variable ends with 1', () => {
-  expect(refusal([], { environment: { ETCD_MAX_TXN_OPS: 'x' } })).toBe(
+  expect(rejection([], { environment: { ETCD_MAX_TXN_OPS: 'x' } })).toBe(
     'invalid value "x" for ETCD_MAX_TXN_OPS: parse error: a whole number is wanted.',
   );
 });
@@ -413,10 +413,10 @@ test('a full log file can be rotated', () => {
     isCompressed: true,
     isLocalTime: false,
   });
-  expect(refusal(['--enable-log-rotation'])).toBe('--enable-log-rotation needs a file among --log-outputs.');
+  expect(rejection(['--enable-log-rotation'])).toBe('--enable-log-rotation needs a file among --log-outputs.');
   const file = ['--enable-log-rotation', '--log-outputs=/l'];
-  expect(refusal([...file, '--log-rotation-config-json={'])).toBe('--log-rotation-config-json is no JSON: {.');
-  expect(refusal([...file, '--log-rotation-config-json={"maxage":"x"}'])).toBe(
+  expect(rejection([...file, '--log-rotation-config-json={'])).toBe('--log-rotation-config-json is no JSON: {.');
+  expect(rejection([...file, '--log-rotation-config-json={"maxage":"x"}'])).toBe(
     '--log-rotation-config-json: maxage is a whole number, not "x".',
   );
 });

@@ -11,8 +11,8 @@ test.each([
 ])('after a change of users, the visitor with token %s must sign in again: %s', async (token, must) => {
   vi.stubGlobal('fetch', async () => Response.json({ token }));
   await signIn('ann', 'secret');
-  const refusal = { code: 3, message: 'etcdserver: revision of auth store is old' };
-  vi.stubGlobal('fetch', async () => Response.json(refusal, { status: 400 }));
+  const rejection = { code: 3, message: 'etcdserver: revision of auth store is old' };
+  vi.stubGlobal('fetch', async () => Response.json(rejection, { status: 400 }));
   await expect(call('children')).rejects.toThrow('is old');
   expect(needsSignIn.value).toBe(must);
 });

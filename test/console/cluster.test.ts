@@ -29,7 +29,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
   /** Pages must have had nothing to complain of. */
   const close = async (page: Page): Promise<void> => {
     await page.context().close();
-    expect(chromium.complaints).toEqual([]);
+    expect(chromium.logThrottle).toEqual([]);
   };
   const follow = async (page: Page, name: string): Promise<void> => {
     await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name }).click();
@@ -124,7 +124,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await close(page);
   });
 
-  test('a conflicting edit is refused and shows both values', async () => {
+  test('a conflicting edit is rejected and shows both values', async () => {
     const { client } = members;
     await client.put('/config/colour', 'red');
     const valueNow = async (): Promise<string> =>

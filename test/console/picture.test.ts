@@ -82,7 +82,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
       if (PICTURE !== '') await page.screenshot({ path: PICTURE });
       for (const watch of [...watches, stuck]) watch.cancel();
       await Promise.all(reading);
-      expect(chromium.complaints).toEqual([]);
+      expect(chromium.logThrottle).toEqual([]);
     },
     WORK_MS + 120_000,
   );

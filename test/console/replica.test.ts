@@ -72,7 +72,7 @@ describe.skipIf(!hasTools('chromium'))('the console of a replica', () => {
         await member.server.kill('SIGKILL');
         await page.getByText('The cluster is out of reach').waitFor();
       }
-      expect(chromium.complaints).toEqual([]);
+      expect(chromium.logThrottle).toEqual([]);
       await page.context().close();
     },
   );
@@ -113,7 +113,7 @@ describe.skipIf(!hasTools('chromium'))('the console of a replica', () => {
     await page.getByText('0 watchers on this member, none behind').waitFor();
     await page.getByRole('link', { name: 'Users' }).click();
     await page.getByRole('table', { name: 'Users' }).getByText('reader', { exact: true }).waitFor();
-    expect(chromium.complaints).toEqual([]);
+    expect(chromium.logThrottle).toEqual([]);
     await page.context().close();
   });
 });

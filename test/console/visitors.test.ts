@@ -77,7 +77,7 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     await page.getByRole('tabpanel', { name: 'Value' }).getByText('open to all').waitFor();
     await page.getByRole('button', { name: 'Sign out' }).click();
     await page.getByRole('heading', { name: 'Sign in' }).waitFor();
-    expect(chromium.complaints).toEqual([]);
+    expect(chromium.logThrottle).toEqual([]);
     await page.context().close();
   });
 
@@ -103,7 +103,7 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
       expect(await copied('Copy command for etcdctl'), host).toBe(`etcdctl --endpoints=${origin} get '/it'\\''s'`);
       await page.context().close();
     }
-    expect(chromium.complaints).toEqual([]);
+    expect(chromium.logThrottle).toEqual([]);
   });
 
   test('a double click for earlier revisions lists each once', async () => {
@@ -137,7 +137,7 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     expect([await status('api/cluster'), await status('api/v3/kv/txn'), await status('/v3/kv/txn')]).toEqual([
       200, 404, 404,
     ]);
-    expect(chromium.complaints).toEqual([]);
+    expect(chromium.logThrottle).toEqual([]);
     await page.context().close();
   });
 

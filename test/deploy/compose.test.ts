@@ -57,7 +57,7 @@ async function inspected(service: string, template: string): Promise<string> {
   return await docker('inspect', '--format', template, await containerOf(service));
 }
 
-/** Asks until it holds; whoever calls has a time limit of its own. A refusal is no answer yet. */
+/** Asks until it holds; whoever calls has a time limit of its own. A rejection is no answer yet. */
 async function until(holds: () => Promise<boolean>): Promise<void> {
   while (!(await holds().catch(() => false))) await sleep(ASK_EVERY_MS);
 }

@@ -1,5 +1,5 @@
 /**
- * Each way to run a member, read as the member itself reads its configuration: nothing is refused, nothing warned of,
+ * Each way to run a member, read as the member itself reads its configuration: nothing is rejected, nothing warned of,
  * nothing without effect.
  */
 

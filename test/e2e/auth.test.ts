@@ -49,8 +49,8 @@ function clientAt(endpoint: string, asking: Asking = {}): Client {
   return client;
 }
 
-/** The code of the refusal; 'done' if there is none. */
-async function refusal(work: Promise<unknown>): Promise<string> {
+/** The code of the rejection; 'done' if there is none. */
+async function rejection(work: Promise<unknown>): Promise<string> {
   try {
     await work;
     return 'done';
@@ -77,15 +77,15 @@ async function enable(client: Client): Promise<void> {
   await auth.enable();
 }
 
-/** Callers without a name may do nothing, alice what she was granted, and a wrong password is refused. */
+/** Callers without a name may do nothing, alice what she was granted, and a wrong password is rejected. */
 async function expectInForce(endpoints: readonly string[]): Promise<void> {
   for (const endpoint of endpoints) {
-    expect(await refusal(clientAt(endpoint).get('given/a'))).toBe('userEmpty');
-    expect(await refusal(clientAt(endpoint, { credentials: WRONG }).get('given/a'))).toBe('authFailed');
+    expect(await rejection(clientAt(endpoint).get('given/a'))).toBe('userEmpty');
+    expect(await rejection(clientAt(endpoint, { credentials: WRONG }).get('given/a'))).toBe('authFailed');
     const alice = clientAt(endpoint, { credentials: ALICE });
     expect((await alice.get('given/a')).count).toBe(1);
-    expect(await refusal(alice.put('given/a', 'x'))).toBe('permissionDenied');
-    expect(await refusal(alice.get('shown/a'))).toBe('permissionDenied');
+    expect(await rejection(alice.put('given/a', 'x'))).toBe('permissionDenied');
+    expect(await rejection(alice.get('shown/a'))).toBe('permissionDenied');
   }
 }
 
@@ -101,17 +101,17 @@ test('users and permissions are the same on all members, and no secret is in a l
   await enable(clientAt(atOne));
 
   // Turned on through one, in force on the others at once.
-  expect(await refusal(clientAt(atTwo).get('shown/a'))).toBe('userEmpty');
-  expect(await refusal(clientAt(atLeader).put('shown/a', 'x'))).toBe('userEmpty');
+  expect(await rejection(clientAt(atTwo).get('shown/a'))).toBe('userEmpty');
+  expect(await rejection(clientAt(atLeader).put('shown/a', 'x'))).toBe('userEmpty');
   const alice = clientAt(atTwo, { credentials: ALICE });
   await alice.put('shown/a', 'a-value-of-alice');
-  expect(await refusal(alice.get('hidden-key'))).toBe('permissionDenied');
+  expect(await rejection(alice.get('hidden-key'))).toBe('permissionDenied');
 
   // A token that one gave is known to the others.
   const token = await tokenFrom(clientAt(atOne), ALICE);
   for (const endpoint of cluster.endpoints) {
     expect((await clientAt(endpoint).get('shown/a', { token })).count).toBe(1);
-    expect(await refusal(clientAt(endpoint).get('shown/a', { token: `${token}0` }))).toBe('invalidAuthToken');
+    expect(await rejection(clientAt(endpoint).get('shown/a', { token: `${token}0` }))).toBe('invalidAuthToken');
   }
 
   // Revoked through one: a watch on another ends, and hears nothing of what is put then.
@@ -198,13 +198,13 @@ test('a signed token survives a restart but not a change of users; a simple toke
   const second = await startSingle([signed]);
   expect((await nobody.get('shown/a', { token })).count).toBe(1);
   await clientAt(second.endpoint, { credentials: ROOT }).auth.roleAdd('another');
-  expect(await refusal(nobody.get('shown/a', { token }))).toBe('oldAuthRevision');
+  expect(await rejection(nobody.get('shown/a', { token }))).toBe('oldAuthRevision');
   await second.kill();
 
   const third = await startSingle([]);
   const simple = await tokenFrom(nobody, ALICE);
   expect((await nobody.get('shown/a', { token: simple })).count).toBe(1);
-  expect(await refusal(nobody.get('shown/a', { token }))).toBe('invalidAuthToken');
+  expect(await rejection(nobody.get('shown/a', { token }))).toBe('invalidAuthToken');
   await third.kill();
 });
 
@@ -233,18 +233,18 @@ test("a certificate's common name is the user, unless a token is given", async (
 
   const alice = clientAt(endpoint, { tls: await shown('alice') });
   await alice.put('shown/a', 'x');
-  expect(await refusal(alice.put('hidden', 'y'))).toBe('permissionDenied');
-  expect(await refusal(alice.auth.users())).toBe('permissionDenied');
+  expect(await rejection(alice.put('hidden', 'y'))).toBe('permissionDenied');
+  expect(await rejection(alice.auth.users())).toBe('permissionDenied');
   const stranger = clientAt(endpoint, { tls: await shown('stranger') });
-  expect(await refusal(stranger.get('shown/a'))).toBe('permissionDenied');
-  expect(await refusal(stranger.auth.users())).toBe('userNotFound');
+  expect(await rejection(stranger.get('shown/a'))).toBe('permissionDenied');
+  expect(await rejection(stranger.auth.users())).toBe('userNotFound');
   expect((await stranger.status()).errors).toEqual([]);
 
   // The token counts for more than the certificate, in both directions.
   const rootAsAlice = clientAt(endpoint, { tls, credentials: ALICE });
-  expect(await refusal(rootAsAlice.put('hidden', 'y'))).toBe('permissionDenied');
+  expect(await rejection(rootAsAlice.put('hidden', 'y'))).toBe('permissionDenied');
   await clientAt(endpoint, { tls: await shown('stranger'), credentials: ROOT }).put('hidden', 'y');
-  expect(await refusal(root.get('hidden', { token: 'no token' }))).toBe('invalidAuthToken');
+  expect(await rejection(root.get('hidden', { token: 'no token' }))).toBe('invalidAuthToken');
 
   const watch = alice.watch('shown/', { prefix: true });
   const ended = expect(watch[Symbol.asyncIterator]().next()).rejects.toThrow('permission denied');

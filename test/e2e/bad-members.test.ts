@@ -84,7 +84,7 @@ const allEqual = (): Promise<true> =>
     return new Set(hashes).size === 1 ? true : undefined;
   });
 
-test('a member whose store is damaged or missing takes the state of another one', async () => {
+test('a member whose store is corrupt or missing takes the state of another one', async () => {
   const follower = followerNumber(0);
   const storeOf = async (): Promise<string> => {
     const names = await readdir(join(follower.dataDir, 'member'));
@@ -132,7 +132,7 @@ test('a member whose store is damaged or missing takes the state of another one'
   await cluster.untilReady();
 });
 
-test('other protocols on the peer port are refused', async () => {
+test('other protocols on the peer port are rejected', async () => {
   const follower = followerNumber(0);
   const { host, port } = follower.place.peerListen;
   const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
@@ -146,7 +146,7 @@ test('other protocols on the peer port are refused', async () => {
   await undisturbed();
 });
 
-test('a member with another --initial-cluster is refused with the reason', async () => {
+test('a member with another --initial-cluster is rejected with the reason', async () => {
   const follower = followerNumber(0);
   const n1 = `http://127.0.0.1:${FIRST_PORT + 1}`;
   const own = `http://127.0.0.1:${FIRST_PORT + 9}`;

@@ -53,7 +53,7 @@ test('after the leader is killed another one leads, and a watch on a follower co
   expect((await atLeader.get('k', { prefix: true })).count).toBe(2);
 });
 
-test('a leader that stops hands over before it refuses clients', async () => {
+test('a leader that stops hands over before it rejects clients', async () => {
   await using cluster = await startCluster();
   const members = await rolesIn(cluster);
   const [atLeader, ...others] = clientsOf(members);

@@ -1,5 +1,5 @@
 /**
- * A member with a wrong or damaged data directory says what is wrong, where, and what to do, and exits with 1. If
+ * A member with a wrong or corrupt data directory says what is wrong, where, and what to do, and exits with 1. If
  * nothing acknowledged is lost by it, the member goes on.
  */
 
@@ -78,7 +78,7 @@ const segmentOf = (directory: string): string => {
   return join(wal, readdirSync(wal).find((name) => name.endsWith('.wal')) ?? 'none');
 };
 
-/** Runs a member that is expected to refuse, to its end. */
+/** Runs a member that is expected to reject, to its end. */
 function refused(directory: string): Promise<Said> {
   return runProgram(process.execPath, [ENTRY, `--data-dir=${directory}`, ...listening(PORT)]);
 }
@@ -120,7 +120,7 @@ test('SIGKILL loses nothing that was acknowledged', async () => {
   expect((await keysServed(copy('again'))).count).toBe(KEYS);
 });
 
-test('a saved index is used at the next start; a damaged one is rebuilt', async () => {
+test('a saved index is used at the next start; a corrupt one is rebuilt', async () => {
   const directory = copy('saved-index');
   const startAndStop = async (): Promise<string> => {
     const server = await watchraft.start(PORT, directory);
@@ -158,7 +158,7 @@ test('a torn end of the log is cut off with a warning', async () => {
   expect(output).toContain('cut a torn write off the end of the write-ahead log');
 });
 
-test('a log that is damaged in its middle is refused, and named', async () => {
+test('a log that is corrupt in its middle is rejected, and named', async () => {
   const directory = copy('damaged-log');
   const segment = segmentOf(directory);
   const used = readFileSync(segment).findLastIndex((byte) => byte !== 0);
@@ -178,7 +178,7 @@ test("damage in LevelDB's log loses nothing: the write-ahead log has what was in
   expect(output).toContain('cut the end off a log of the store');
 });
 
-test('a directory of another program is refused', async () => {
+test('a directory of another program is rejected', async () => {
   const directory = join(root, 'foreign');
   mkdirSync(join(directory, 'member/snap'), { recursive: true });
   writeFileSync(join(directory, 'member/snap/db'), 'bolt');
@@ -187,7 +187,7 @@ test('a directory of another program is refused', async () => {
   expect(stderr).toContain('the data directory cannot be used');
 });
 
-test('a path that is a file is refused', async () => {
+test('a path that is a file is rejected', async () => {
   const path = join(root, 'file');
   appendFileSync(path, 'not a directory');
   const { code, stderr } = await refused(path);
@@ -195,7 +195,7 @@ test('a path that is a file is refused', async () => {
   expect(stderr).toContain('the data directory cannot be used');
 });
 
-test('a directory in use is refused, and its owner goes on', async () => {
+test('a directory in use is rejected, and its owner goes on', async () => {
   const directory = copy('in-use');
   const server = await watchraft.start(PORT, directory);
   const client = connect({ endpoints: [server.endpoint] });
@@ -212,7 +212,7 @@ test('a directory in use is refused, and its owner goes on', async () => {
   }
 });
 
-test('a port in use is refused', async () => {
+test('a port in use is rejected', async () => {
   const server = await watchraft.start(PORT, copy('port-owner'));
   try {
     const { code, stderr } = await refused(join(root, 'port-other'));

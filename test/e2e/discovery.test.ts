@@ -35,7 +35,7 @@ function flagsOf(name: string, clientPort: number): string[] {
   ];
 }
 
-test('members wait for each other, form one cluster, and refuse more members than its size', async () => {
+test('members wait for each other, form one cluster, and reject more members than its size', async () => {
   await using registry = await running(watchraft, REGISTRY_PORT);
   await using client = connect({ endpoints: [`127.0.0.1:${REGISTRY_PORT}`], credentials: ROOT });
   await client.auth.userAdd(ROOT.name, ROOT.password);

@@ -71,7 +71,7 @@ test('a member that is stopped while it waits for a leader exits with 0', async 
   });
 });
 
-test('--force-new-cluster without data is refused', async () => {
+test('--force-new-cluster without data is rejected', async () => {
   await withTemporaryDirectory(async (directory) => {
     const { code, stdout } = await serve(directory, [ALONE, '--force-new-cluster']);
     expect(stdout).toContain('--force-new-cluster goes on with the data of one member, and there is none');

@@ -1,5 +1,5 @@
 /**
- * A member whose store is on a disk that runs full: it refuses writes, answers reads, and takes writes again when there
+ * A member whose store is on a disk that runs full: it rejects writes, answers reads, and takes writes again when there
  * is room.
  */
 
@@ -27,7 +27,7 @@ async function countOf(client: Client): Promise<number> {
 /** A text that can hardly be compressed. */
 const noise = (): string => Array.from({ length: 4000 }, () => Math.random()).join('');
 
-/** Puts one after the other until one is refused. Returns how many were not. */
+/** Puts one after the other until one is rejected. Returns how many were not. */
 async function putUntilRefused(client: Client, from: number): Promise<number> {
   for (let count = from; count < from + PUTS_MAX; count++) {
     try {
@@ -40,7 +40,7 @@ async function putUntilRefused(client: Client, from: number): Promise<number> {
   return expect.unreachable('the disk was never full');
 }
 
-test('writes are refused while the disk is full, and accepted again afterwards', async () => {
+test('writes are rejected while the disk is full, and accepted again afterwards', async () => {
   const files = await SmallFileSystem.mount(64 * MiB);
   if (files === undefined) return;
   const wal = await makeTemporaryDirectory();

@@ -16,7 +16,7 @@ import { hasEtcd } from '../support/servers.ts';
 import { startCluster } from '../support/test-cluster.ts';
 
 const FIRST_PORT = takePorts();
-/** etcd refuses changes until all members have been connected for five seconds. */
+/** etcd rejects changes until all members have been connected for five seconds. */
 const LOOK_AGAIN_MS = 250;
 
 type Session = (line: string) => Promise<string>;

@@ -12,7 +12,7 @@ const FLAGS = ['--quota-memory-bytes=200000'];
 const WITHIN_MS = 120_000;
 const PUTS_PER_TXN = 128;
 
-/** Puts new keys until they are refused. Returns how many there are. */
+/** Puts new keys until they are rejected. Returns how many there are. */
 async function fill(client: Client): Promise<number> {
   for (let keys = 0; keys < 100_000; keys += PUTS_PER_TXN) {
     const success = Array.from({ length: PUTS_PER_TXN }, (_, i) => put(`key-${keys + i}`, 'v'));

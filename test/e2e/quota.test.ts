@@ -25,17 +25,17 @@ test.skipIf(!hasEtcd())('the runbook makes a full store writable again', async (
     runProgram('etcdctl', [PATIENTLY, ...args], { env: { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: endpoint } });
   await using client = connect({ endpoints: [endpoint] });
 
-  let refusal: unknown;
+  let rejection: unknown;
   let revision = 0;
   // Over the same key: history is what fills it.
-  while (refusal === undefined && revision < 2000) {
+  while (rejection === undefined && revision < 2000) {
     try {
       ({ revision } = await client.put('a', noise()));
     } catch (error) {
-      refusal = error;
+      rejection = error;
     }
   }
-  expect(String(refusal)).toContain('database space exceeded');
+  expect(String(rejection)).toContain('database space exceeded');
   expect((await etcdctl('alarm', 'list')).stdout).toContain('alarm:NOSPACE');
 
   expect(await etcdctl('compact', `${revision}`)).toMatchObject({ code: 0 });

@@ -75,7 +75,7 @@ async function withRestored(
 }
 
 /**
- * The name of one more, a learner. It is refused until the member asked reaches all others, and that there is a leader
+ * The name of one more, a learner. It is rejected until the member asked reaches all others, and that there is a leader
  * does not say so.
  */
 async function learnerOf(cluster: LocalCluster): Promise<string> {

@@ -1,4 +1,7 @@
-/** The check that every test file makes at its end (test/support/secret-scan.ts): it finds a log that has a secret in it. */
+/**
+ * The check that every test file makes at its end (test/support/secret-scan.ts): it finds a log that has a secret in
+ * it.
+ */
 
 import { expect, test } from 'vitest';
 import { Authority } from '../../cluster/certificates/index.ts';

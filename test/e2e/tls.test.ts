@@ -135,7 +135,7 @@ test('members with self-made certificates use TLS with each other and with all c
       await using client = connect({ endpoints, tls: { ca: certificateOf(first) } });
       await client.put('k', 'v');
       expect(await Promise.all(members.map(askedOf))).toEqual(['v', 'v', 'v']);
-      // A client that has not seen the certificate, or expects another one, must refuse it.
+      // A client that has not seen the certificate, or expects another one, must reject it.
       for (const ca of [undefined, certificateOf(second)]) {
         await using stranger = connect({ endpoints, tls: { ca }, deadlineMs: 1000 });
         await expect(stranger.get('k')).rejects.toThrow();

@@ -73,7 +73,7 @@ describe('a given directory', () => {
     });
   });
 
-  test('is refused under another name, and stays locked against other processes after a refusal', async () => {
+  test('is rejected under another name, and stays locked against other processes after a rejection', async () => {
     await withTemporaryDirectory(async (top) => {
       await symlink(top, join(top, 'link'));
       await using server = await startServer({ dataDir: join(top, 'link/data') });
@@ -85,7 +85,7 @@ describe('a given directory', () => {
     });
   });
 
-  test('is refused for another number of members, and for a second server', async () => {
+  test('is rejected for another number of members, and for a second server', async () => {
     await withTemporaryDirectory(async (dataDir) => {
       await using server = await startServer({ dataDir });
       await expect(startServer({ dataDir, members: 3 })).rejects.toThrow('holds the data of 1 member, not of 3');
@@ -138,7 +138,7 @@ describe('options', () => {
     await clientOf({ ...server, endpoints: server.endpoints, tls: { verifies: false } }).put('a', 'b');
   });
 
-  test('a given address is used, and refused if it is taken', async () => {
+  test('a given address is used, and rejected if it is taken', async () => {
     const other = createServer();
     const port = takePorts(1);
     await new Promise<void>((resolve) => other.listen(port, '127.0.0.1', resolve));
@@ -164,8 +164,8 @@ describe('options', () => {
     [{ members: 0 }, 'members is a whole number from 1 to 7, not 0'],
     [{ members: 3, name: 'a' }, 'the option name is for one member, not for 3'],
   ])('%o is refused', async (options, message) => {
-    const refusal = await startServer(options).catch((error: unknown) => error);
-    expect(refusal).toBeInstanceOf(TypeError);
-    expect(String(refusal)).toContain(message);
+    const rejection = await startServer(options).catch((error: unknown) => error);
+    expect(rejection).toBeInstanceOf(TypeError);
+    expect(String(rejection)).toContain(message);
   });
 });

@@ -14,7 +14,7 @@ const codeOf = (act: () => void): string | undefined => {
 };
 const keys = (leases: Leases, id: bigint): string => leases.keysOf(id).all().join(' ');
 
-test('refused requests', () => {
+test('rejected requests', () => {
   const leases = leasesOf(7n);
   expect(codeOf(() => leases.grant(0n, 60))).toBe('leaseNotFound');
   expect(codeOf(() => leases.grant(7n, 60))).toBe('leaseExists');

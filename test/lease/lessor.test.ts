@@ -118,7 +118,7 @@ test('a lease whose revocation may be in the log is not renewed, and is revoked 
   expect(world.renew(7n)).toBe('unknown');
   expect(world.lessor.remainingMs(7n, world.now)).toBe(0);
   expect(world.pass(EXPIRY_RETRY_MS)).toEqual([`7 at ${5000 + EXPIRY_RETRY_MS}`]);
-  // The refusal of this one says nothing about the first.
+  // The rejection of this one says nothing about the first.
   world.lessor.retry(7n, world.now, false);
   expect(world.renew(7n)).toBe('unknown');
 });

@@ -73,7 +73,7 @@ const alarmsOf = (machine: Machine, request: AlarmRequest): readonly unknown[] =
   return applied.result.alarms;
 };
 
-test('a refusal is an outcome: it has no events and leaves no trace', () => {
+test('a rejection is an outcome: it has no events and leaves no trace', () => {
   const machine = machineOn(new MapBackend());
   expect(machine.apply({ ...put('k', ''), ignoreValue: true })).toEqual({ ok: false, error: 'keyNotFound' });
   expect(machine.apply({ ...put('k', 'v'), lease: 5n })).toEqual({ ok: false, error: 'leaseNotFound' });
@@ -93,7 +93,7 @@ test('events come with the outcome, one revision each', () => {
   ]);
 });
 
-test('NOSPACE refuses only requests that add data, until it is disarmed', () => {
+test('NOSPACE rejects only requests that add data, until it is disarmed', () => {
   const machine = machineOn(new MapBackend());
   machine.apply(put('k', 'v'));
   expect(alarmsOf(machine, alarm('activate', 'nospace'))).toEqual([{ memberId: 7n, type: 'nospace' }]);
@@ -109,7 +109,7 @@ test('NOSPACE refuses only requests that add data, until it is disarmed', () => 
   expect(error(machine, put('k', 'w'))).toBeUndefined();
 });
 
-test('CORRUPT refuses changes of keys and leases, but not signing in and disarming', () => {
+test('CORRUPT rejects changes of keys and leases, but not signing in and disarming', () => {
   const machine = machineOn(new MapBackend());
   machine.apply({ kind: 'leaseGrant', id: 5n, ttl: 600 });
   machine.apply({ kind: 'authUserAdd', name: 'root', passwordHash: 'h', noPassword: false });
@@ -172,7 +172,7 @@ test("alarms of unknown members are limited; a member's own alarm is always acce
   expect(alarmsOf(machine, alarm('activate', 'nospace', 1n))).toHaveLength(1);
 });
 
-test('a role is deleted in steps if there are very many users, and a refusal changes nothing', () => {
+test('a role is deleted in steps if there are very many users, and a rejection changes nothing', () => {
   const machine = machineOn(new MapBackend());
   const deletion: MachineRequest = { kind: 'authRoleDelete', role: 'r' };
   for (let i = 0; i <= USERS_AT_ONCE_MAX; i++) {

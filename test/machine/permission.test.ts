@@ -1,4 +1,4 @@
-/** The machine refuses what the author of an entry may not have, and changes nothing then. */
+/** The machine rejects what the author of an entry may not have, and changes nothing then. */
 
 import { expect, test } from 'vitest';
 import { type Author, AuthStore, type Caller, NOBODY } from '../../src/auth/index.ts';
@@ -62,7 +62,7 @@ const txn = (fields: Partial<TxnOperation>): TxnOperation => ({
   ...fields,
 });
 
-function refusal(work: () => void): ErrorCode | 'allowed' {
+function rejection(work: () => void): ErrorCode | 'allowed' {
   try {
     work();
     return 'allowed';
@@ -73,7 +73,7 @@ function refusal(work: () => void): ErrorCode | 'allowed' {
 }
 
 const asked = (request: MachineRequest, author: Author = alice): ErrorCode | 'allowed' =>
-  refusal(() => checkRequest(auth, author, request, leased));
+  rejection(() => checkRequest(auth, author, request, leased));
 
 const ALLOWED: readonly MachineRequest[] = [
   put('w1'),
@@ -132,6 +132,6 @@ test('an old auth revision is reported first, also for a password that was right
 });
 
 test('a read-only transaction needs the same permissions', () => {
-  expect(refusal(() => checkTxnRead(auth, alice, txn({ success: [range('r', 's')] })))).toBe('allowed');
-  expect(refusal(() => checkTxnRead(auth, alice, txn({ failure: [range('w')] })))).toBe('permissionDenied');
+  expect(rejection(() => checkTxnRead(auth, alice, txn({ success: [range('r', 's')] })))).toBe('allowed');
+  expect(rejection(() => checkTxnRead(auth, alice, txn({ failure: [range('w')] })))).toBe('permissionDenied');
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Bytes, below, bytesOf, EMPTY_BYTES, SeededPrng } from '../../src/base/index.ts';
 import { Leases } from '../../src/lease/index.ts';
-import { HashReading, Store, StoreDamagedError, type StoreMark } from '../../src/mvcc/index.ts';
+import { HashReading, Store, StoreCorruptError, type StoreMark } from '../../src/mvcc/index.ts';
 import { RecordMap } from '../support/record-map.ts';
 import { restoredStore } from '../support/restored-store.ts';
 
@@ -89,12 +89,12 @@ test('a store with a saved index agrees with the store that saved it', () => {
   expect(hashOf(restored.hashKv(0))).toMatchObject({ compactRevision: store.currentRevision });
 });
 
-test('blocks that cannot have been saved are refused', () => {
+test('blocks that cannot have been saved are rejected', () => {
   const records = new RecordMap();
   const { store } = written(records);
   const [begin, keys, ...rest] = saved(store) as [Bytes, Bytes, ...Bytes[]];
   const refused = (...blocks: Bytes[]): void => {
-    expect(() => restoredStore(records, leases(), blocks)).toThrow(StoreDamagedError);
+    expect(() => restoredStore(records, leases(), blocks)).toThrow(StoreCorruptError);
   };
   refused(keys);
   refused(begin, keys.subarray(0, keys.length - 1));

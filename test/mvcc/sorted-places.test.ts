@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { below, SeededPrng } from '../../src/base/index.ts';
-import { SortedPlaces } from '../../src/mvcc/sorted-places.ts';
+import { SortedPositions } from '../../src/mvcc/sorted-places.ts';
 
 type Place = readonly [main: number, sub: number];
 
 function sorted(places: readonly Place[]): Place[] {
-  const sort = new SortedPlaces();
+  const sort = new SortedPositions();
   for (const [main, sub] of places) sort.add(main, sub);
   const out: Place[] = [];
   while (sort.next()) out.push([sort.main, sort.sub]);

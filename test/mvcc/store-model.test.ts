@@ -1,7 +1,7 @@
 /**
- * The store and its twin (naive-store.ts) are told the same, and must say the same: answers, refusals, events, hashes.
- * Reads and removals go on in small steps between all the rest, and the store is restarted from its records now and
- * then.
+ * The store and its twin (naive-store.ts) are told the same, and must say the same: answers, rejections, events,
+ * hashes. Reads and removals go on in small steps between all the rest, and the store is restarted from its records now
+ * and then.
  */
 
 import type { Arbitrary } from 'fast-check';
@@ -59,7 +59,7 @@ const command: Arbitrary<Command> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart') }) },
 );
 
-/** The answer of `ask`, or the code of its refusal. */
+/** The answer of `ask`, or the code of its rejection. */
 function answer<T>(ask: () => T): T | string {
   try {
     return ask();

@@ -11,7 +11,7 @@ import {
   type RangeOperation,
   type RangeReading,
   Store,
-  StoreDamagedError,
+  StoreCorruptError,
 } from '../../src/mvcc/index.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { rangeOperation as range } from '../support/range-operation.ts';
@@ -205,7 +205,7 @@ test('compaction keeps what reads at or above it need, and a tombstone at its re
   expect(store.counters.removedRecords).toBe(7);
 });
 
-test('a compaction refuses reads below it at once', () => {
+test('a compaction rejects reads below it at once', () => {
   const { store } = historyOfNine();
   store.compact(5);
   expect(() => store.range(range('a', '', { revision: 4 }))).toThrow('required revision has been compacted');
@@ -297,7 +297,7 @@ test.each<[string, (records: RecordMap) => void, string]>([
 ])('a store without %s is not opened', (_, damage, message) => {
   const { records } = historyOfNine();
   damage(records);
-  expect(() => restarted(records)).toThrow(StoreDamagedError);
+  expect(() => restarted(records)).toThrow(StoreCorruptError);
   expect(() => restarted(records)).toThrow(message);
 });
 
@@ -311,7 +311,7 @@ test('a store whose records do not fit each other is not opened', () => {
   expect(() => restoreRecord(store, { ...second, main: 4 })).toThrow(
     'the record of revision 4.0 says that it is of revision 3',
   );
-  expect(() => restoreRecord(store, { ...second, tombstone: true, main: 5 })).toThrow(StoreDamagedError);
+  expect(() => restoreRecord(store, { ...second, tombstone: true, main: 5 })).toThrow(StoreCorruptError);
 });
 
 test('gaps below the compact revision are accepted', () => {

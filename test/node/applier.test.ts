@@ -60,8 +60,8 @@ class Bench {
   /** A test may replace any of these. */
   readonly watchers = {
     collect: (_revision: number): boolean => true,
-    tellCollected: (): boolean => true,
-    onceTold: (done: () => void): void => done(),
+    notifyCollected: (): boolean => true,
+    afterNotified: (done: () => void): void => done(),
   };
   readonly pace = {
     shouldWait: (_applied: number, _committed: number): boolean => false,
@@ -235,15 +235,15 @@ test('a member that stops during a delete repeats it after its start', async () 
 test('the next entry is applied after all watchers have been told of the last one', async () => {
   const bench = await Bench.open();
   const told: number[] = [];
-  let allTold: (() => void) | undefined;
+  let allNotified: (() => void) | undefined;
   bench.watchers.collect = (revision) => told.push(revision) !== 2;
-  bench.watchers.onceTold = (done) => void (allTold = done);
+  bench.watchers.afterNotified = (done) => void (allNotified = done);
   bench.applier.committed([put(1), put(2), put(3), put(4)]);
   await bench.turns(3);
   expect(told).toEqual([2, 3]);
   // Writes are answered before all watchers have been told.
   expect(bench.settled).toEqual([1, 2]);
-  allTold?.();
+  allNotified?.();
   await bench.turns(3);
   expect(told).toEqual([2, 3, 4, 5]);
   expect(bench.settled).toEqual([1, 2, 3, 4]);
@@ -253,7 +253,7 @@ test('watchers are told of a slice before a compaction takes the previous pairs'
   const bench = await Bench.open();
   const seen: string[] = [];
   bench.watchers.collect = (revision) => seen.push(`collect ${revision}`) > 0;
-  bench.watchers.tellCollected = () => seen.push(`tell, compacted at ${bench.state.store.compactRevision}`) > 0;
+  bench.watchers.notifyCollected = () => seen.push(`tell, compacted at ${bench.state.store.compactRevision}`) > 0;
   const compaction = entryOf(3, 'compaction', etcdserverpb.CompactionRequest.encode({ revision: 3 }).finish());
   bench.applier.committed([put(1), put(2), compaction]);
   await bench.turns(3);
@@ -264,13 +264,13 @@ test('a long entry begins after all watchers have been told of the entries befor
   const bench = await Bench.open();
   bench.applier.committed([put(1), fill(2, 2 * KEYS_PER_STEP)]);
   await bench.turns(20);
-  let allTold: (() => void) | undefined;
-  bench.watchers.tellCollected = () => bench.applier.index !== 3;
-  bench.watchers.onceTold = (done) => void (allTold = done);
+  let allNotified: (() => void) | undefined;
+  bench.watchers.notifyCollected = () => bench.applier.index !== 3;
+  bench.watchers.afterNotified = (done) => void (allNotified = done);
   bench.applier.committed([put(3), deleteAll(4)]);
   await bench.turns(20);
   expect(bench.applier.index).toBe(3);
-  allTold?.();
+  allNotified?.();
   await bench.turns(20);
   expect(bench.applier.index).toBe(4);
 });

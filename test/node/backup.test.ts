@@ -33,7 +33,7 @@ test.each(['User', 'Role'] as const)(
   },
 );
 
-test('one snapshot too many is refused as too many requests', async () => {
+test('one snapshot too many is rejected as too many requests', async () => {
   for (let i = 0; i < SNAPSHOTS_OPEN_MAX; i++) await cluster.settled(node.snapshot());
   await expect(cluster.settled(node.snapshot())).rejects.toMatchObject({ code: 'tooManyRequests' });
 });

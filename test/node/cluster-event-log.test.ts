@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Alarm, ClusterMember } from '../../src/machine/index.ts';
-import { ClusterNews } from '../../src/node/membership/cluster-event-log.ts';
+import { ClusterEventLog } from '../../src/node/membership/cluster-event-log.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 
 const member = (id: bigint, more: Partial<ClusterMember> = {}): ClusterMember => ({
@@ -15,13 +15,13 @@ const member = (id: bigint, more: Partial<ClusterMember> = {}): ClusterMember =>
 const state = (
   members: readonly ClusterMember[],
   alarms: readonly Alarm[] = [],
-): ConstructorParameters<typeof ClusterNews>[2] => ({ membership: { list: () => members }, alarms: () => alarms });
+): ConstructorParameters<typeof ClusterEventLog>[2] => ({ membership: { list: () => members }, alarms: () => alarms });
 
 /** The messages for each state after the first, as `message id`. */
 function told(...states: readonly ReturnType<typeof state>[]): string[][] {
   const logger = new MemoryLogger();
   const [first = state([]), ...later] = states;
-  const news = new ClusterNews(logger, { clusterId: 0xcn, memberId: 1n }, first);
+  const news = new ClusterEventLog(logger, { clusterId: 0xcn, memberId: 1n }, first);
   return later.map((next) => {
     logger.entries.length = 0;
     news.tell(next);
@@ -62,7 +62,7 @@ test('the state at the start is logged as such', () => {
   const logger = new MemoryLogger();
   const alarm: Alarm = { memberId: 1n, type: 'nospace' };
   const own = { clusterId: 0xcn, memberId: 1n };
-  const news = new ClusterNews(logger, own, state([member(1n), member(2n)], [alarm]));
+  const news = new ClusterEventLog(logger, own, state([member(1n), member(2n)], [alarm]));
   news.tell(state([member(1n), member(2n)], [alarm]));
   expect(logger.entries.map(({ level, message }) => `${level} ${message}`)).toEqual([
     'info recovered/added member from store',

@@ -25,7 +25,7 @@ test('a member whose store cannot be written at the start ends with the cause', 
   await cluster.end();
 });
 
-test('a member that finds the disk of its log full when it starts refuses writes until there is room', async () => {
+test('a member that finds the disk of its log full when it starts rejects writes until there is room', async () => {
   const cluster = new MemoryCluster(1);
   await cluster.start();
   const member = present(cluster.members[0], 'a member');
@@ -58,7 +58,7 @@ test('a full disk is no obstacle if the log has a file whose entries nobody need
   for (let count = 0; count < 20; count++) await put();
   member.disk.setFreeBytes(0);
   for (let count = 0; count < 80; count++) {
-    // It may be refused until the file has been emptied.
+    // It may be rejected until the file has been emptied.
     await put().catch(() => cluster.pass(SPARE_RETRY_MS));
   }
   expect(member.node.revision).toBeGreaterThan(50);

@@ -91,7 +91,7 @@ test('one that comes back with an old copy of its data ends, and says how to rep
   await cluster.end();
 });
 
-test('a learner without its data is refused, too, and catches up after it was added again', async () => {
+test('a learner without its data is rejected, too, and catches up after it was added again', async () => {
   const { cluster, leader } = await started();
   const { id } = await cluster.settled(leader.node.changes.add(['http://m4:2380'], true));
   const learner = await cluster.join({ id });

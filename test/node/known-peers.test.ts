@@ -5,7 +5,7 @@
 
 import { afterEach, expect, test } from 'vitest';
 import { encodeMembershipChange, Membership } from '../../src/machine/index.ts';
-import { PeersKnown } from '../../src/node/membership/known-peers.ts';
+import { KnownPeers } from '../../src/node/membership/known-peers.ts';
 import type { PeerAddress, PeerTransport } from '../../src/peer/index.ts';
 import { configurationOf } from '../../src/raft/index.ts';
 
@@ -26,9 +26,9 @@ const memberOf = (
   isLearner: false,
 });
 
-function known(): { peers: PeersKnown; membership: Membership } {
+function known(): { peers: KnownPeers; membership: Membership } {
   const membership = new Membership({ members: [memberOf(1n), memberOf(2n)], removed: [9n] });
-  return { peers: new PeersKnown({ transport, identity: { memberId: 1n }, peers: [] }, () => membership), membership };
+  return { peers: new KnownPeers({ transport, identity: { memberId: 1n }, peers: [] }, () => membership), membership };
 }
 
 test('an unknown peer is reached at the address that it gives, until the log has one', () => {

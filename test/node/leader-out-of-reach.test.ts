@@ -54,7 +54,7 @@ test('a write waits through five seconds without a majority, as with etcd', asyn
   await cluster.settled(written);
 });
 
-test('a write is refused after a while if there is no leader, and has no effect', async () => {
+test('a write is rejected after a while if there is no leader, and has no effect', async () => {
   const { leader, follower, other } = await started();
   await other.kill();
   await leader.kill();
@@ -75,7 +75,7 @@ test('a write during a leadership transfer is kept, at every member, until the t
   await cluster.settled(Promise.all([moved, ...written]));
 });
 
-test('writes that a leader refuses during a transfer are not sent to it all the time, and fail in the order in which they came', async () => {
+test('writes that a leader rejects during a transfer are not sent to it all the time, and fail in the order in which they came', async () => {
   const { leader, follower, other } = await started();
   const ids = [raftId(other.id), raftId(leader.id)] as const;
   const carry = vi.spyOn(cluster.network, 'carry');
@@ -99,7 +99,7 @@ test('writes that a leader refuses during a transfer are not sent to it all the 
   await cluster.settled(moved);
 });
 
-test('a read that a former leader refuses is asked again once a tick, until the next leader answers', async () => {
+test('a read that a former leader rejects is asked again once a tick, until the next leader answers', async () => {
   const { leader, follower, other } = await started();
   await other.kill();
   const ids = [raftId(follower.id), raftId(leader.id)] as const;

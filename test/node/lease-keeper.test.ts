@@ -84,7 +84,7 @@ test('a lease is granted and kept alive through any member, and ends on all at o
   expect(leader.node.leaseKeeper.counts).toEqual({ renewed: 4, expired: 1 });
 });
 
-test('refused requests', async () => {
+test('rejected requests', async () => {
   const { leader } = await started(1);
   expect(await grant(leader, 7n, 60)).toBe(60);
   expect(await codeOf(leader.node.leases.grant(7n, 60, NOBODY))).toBe('leaseExists');
@@ -282,7 +282,7 @@ test('a keepalive does not renew a lease that is revoked meanwhile', async () =>
   expect(await cluster.settled(renewed)).toEqual([0]);
 });
 
-test('a stopped member refuses keepalives', async () => {
+test('a stopped member rejects keepalives', async () => {
   const { leader } = await started(1);
   const { node } = leader;
   await leader.kill();

@@ -112,7 +112,7 @@ test('a change during a leadership transfer is made by the next leader', async (
   expect(cluster.errors.splice(0).map(({ name }) => name)).toEqual(['MemberRemovedError']);
 });
 
-test('without a majority a change is refused as unhealthy, before etcdctl gives up', async () => {
+test('without a majority a change is rejected as unhealthy, before etcdctl gives up', async () => {
   for (const member of cluster.followers()) await member.kill();
   await cluster.until(() => leader.node.leader === 0n);
   const { changes } = leader.node;

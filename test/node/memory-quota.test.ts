@@ -36,24 +36,24 @@ test.each([1, 3])('in a cluster of %i, one member of which has little memory', a
   const small = cluster.members[count - 1] as MemoryMember;
   const ask = async (proposal: Proposal, by: MemoryMember = cluster.members[0] as MemoryMember): Promise<Outcome> =>
     await cluster.settled(by.node.propose(proposal));
-  const isRefused = async (proposal: Proposal, by?: MemoryMember): Promise<boolean> => {
+  const isRejected = async (proposal: Proposal, by?: MemoryMember): Promise<boolean> => {
     const outcome = await ask(proposal, by).catch((error: unknown) => ({ ok: false, error: String(error) }));
     if (!outcome.ok) expect('error' in outcome && outcome.error).toMatch(/noSpace|space exceeded/);
     return !outcome.ok;
   };
 
   let keys = 0;
-  while (!(await isRefused(putsFrom(keys)))) keys += PUTS_PER_TXN;
+  while (!(await isRejected(putsFrom(keys)))) keys += PUTS_PER_TXN;
   expect(keys).toBeGreaterThan(LIMIT_BYTES / 200);
   expect(keys).toBeLessThan(LIMIT_BYTES / 20);
   expect(small.node.status().memory).toMatchObject({ quotaBytes: LIMIT_BYTES, isFull: true });
-  for (const member of cluster.members) expect(await isRefused(put('another'), member)).toBe(true);
+  for (const member of cluster.members) expect(await isRejected(put('another'), member)).toBe(true);
 
   await cluster.until(() => cluster.members.every(({ node }) => node.status().alarms.length > 0));
   await small.kill();
   await small.start();
   await cluster.leader();
-  expect(await isRefused(put('another'))).toBe(true);
+  expect(await isRejected(put('another'))).toBe(true);
   await cluster.until(() => small.node.store.keys === keys);
   expect(await ask(deleteAll)).toMatchObject({ ok: true, result: { deleted: keys } });
   const { revision } = (cluster.members[0] as MemoryMember).node;
@@ -67,7 +67,7 @@ test.each([1, 3])('in a cluster of %i, one member of which has little memory', a
     kind: 'alarm',
     request: encodeAlarm({ kind: 'alarm', action: 'deactivate', memberId: small.id, alarm: 'nospace' }),
   });
-  expect(await isRefused(putsFrom(0))).toBe(false);
+  expect(await isRejected(putsFrom(0))).toBe(false);
   expect(small.node.status().memory?.isFull).toBe(false);
 
   await cluster.until(() => cluster.members.every(({ node }) => node.store.keys === PUTS_PER_TXN));

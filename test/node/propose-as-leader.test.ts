@@ -1,5 +1,5 @@
 /**
- * Some proposals are valid only from the leader of one term. Every other member refuses them, and they never reach the
+ * Some proposals are valid only from the leader of one term. Every other member rejects them, and they never reach the
  * log.
  */
 

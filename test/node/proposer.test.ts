@@ -71,7 +71,7 @@ test('an entry of an earlier process has no caller', () => {
   expect(proposer.pending).toBe(1);
 });
 
-test('a refusal by the log is definite', async () => {
+test('a rejection by the log is definite', async () => {
   const { proposer, log } = setUp();
   const proposal = proposer.propose(PUT);
   log.proposed[0]?.failed(new RequestError('logFailed'));
@@ -95,7 +95,7 @@ test('proposals without an outcome in time fail indefinitely, the oldest first',
   expect(clock.nextAt(), 'no timer is left when nothing is pending').toBeUndefined();
 });
 
-test('a proposal beyond the limit is refused definitely, and never reaches the log', async () => {
+test('a proposal beyond the limit is rejected definitely, and never reaches the log', async () => {
   const { proposer, log } = setUp();
   for (let i = 0; i < PROPOSALS_PENDING_MAX; i++) void proposer.propose(PUT).catch(() => undefined);
   const error = await failure(proposer.propose(PUT));
@@ -103,7 +103,7 @@ test('a proposal beyond the limit is refused definitely, and never reaches the l
   expect(log.proposed).toHaveLength(PROPOSALS_PENDING_MAX);
 });
 
-test('refusing new proposals does not affect pending ones; stopping does', async () => {
+test('rejecting new proposals does not affect pending ones; stopping does', async () => {
   const { proposer } = setUp();
   const first = proposer.propose(PUT);
   const second = failure(proposer.propose(PUT));
@@ -142,7 +142,7 @@ test('a request is decoded once, at the latest on its way into the log', () => {
   expect(proposer.own(present(log.proposed[0], 'the first').data)?.asked).toEqual(decodePut(PUT.request));
 });
 
-test('a request that could not be read when it is applied is refused', () => {
+test('a request that could not be read when it is applied is rejected', () => {
   const { proposer, log } = setUp();
   // An action that is bytes, where it should be a number: the generated classes pass over it.
   expect(() => proposer.propose({ kind: 'alarm', request: Uint8Array.of(0x0a, 1, 1) })).toThrow(ProtocolError);

@@ -1,4 +1,4 @@
-/** Which requests are refused near the quota, and that the check comes first. */
+/** Which requests are rejected near the quota, and that the check comes first. */
 
 import { expect, test } from 'vitest';
 import { bytesOf, SILENT_LOGGER } from '../../src/base/index.ts';
@@ -51,7 +51,7 @@ function worldOf(sizeBytes: number, reclaimableBytes = 0) {
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('a write beyond the quota is refused and raises the alarm once; deletions are accepted', async () => {
+test('a write beyond the quota is rejected and raises the alarm once; deletions are accepted', async () => {
   const world = worldOf(QUOTA_BYTES - 1000);
   expect(world.quota.refuses(put(100))).toBe(false);
   expect(world.alarmsAsked).toBe(0);
@@ -101,7 +101,7 @@ test('a store that defragmenting would hardly shrink counts as full', () => {
   expect([world.alarmsAsked, world.defragmentations.length]).toEqual([1, 0]);
 });
 
-test('with the alarm raised, writes beyond the quota are refused, and the store is still defragmented', () => {
+test('with the alarm raised, writes beyond the quota are rejected, and the store is still defragmented', () => {
   const world = worldOf(QUOTA_BYTES, QUOTA_BYTES / 2);
   world.alarms.push({ memberId: 2n, type: 'nospace' });
   expect(world.quota.refuses(put(1000))).toBe(true);

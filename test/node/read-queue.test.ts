@@ -4,7 +4,7 @@ import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const LIMIT_MS = 1000;
 
-test('a read whose question was refused does not end the wait of a younger one', async () => {
+test('a read whose question was rejected does not end the wait of a younger one', async () => {
   const clock = new SimulatedClock();
   let tickets = 0;
   const queue = new ReadQueue(clock, LIMIT_MS, () => ++tickets);
@@ -12,11 +12,11 @@ test('a read whose question was refused does not end the wait of a younger one',
   queue.putQuestion();
   clock.advance(900);
   const young = queue.ask();
-  queue.answered({ ticket: 1, index: undefined });
+  queue.answered({ requestId: 1, index: undefined });
   queue.putQuestion();
   clock.advance(200);
   queue.expire();
-  queue.answered({ ticket: 2, index: 7 });
+  queue.answered({ requestId: 2, index: 7 });
   expect(await Promise.all([old, young])).toEqual([7, 7]);
 });
 
@@ -30,9 +30,9 @@ test('a read past its deadline is not asked again with younger ones', async () =
     queue.putQuestion();
     clock.advance(0.6 * LIMIT_MS);
     queue.expire();
-    queue.answered({ ticket: tickets, index: undefined });
+    queue.answered({ requestId: tickets, index: undefined });
   }
   queue.putQuestion();
-  queue.answered({ ticket: tickets, index: 7 });
+  queue.answered({ requestId: tickets, index: 7 });
   expect(await Promise.all(reads)).toMatchObject([{ code: 'timeout' }, { code: 'timeout' }, 7]);
 });

@@ -4,7 +4,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { present, SILENT_LOGGER } from '../../src/base/index.ts';
 import { type CheckedBackend, RecordCheck } from '../../src/node/maintenance/record-check.ts';
-import { LevelTable, RecordBackend } from '../../src/storage/index.ts';
+import { LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
 import { openFilesIn } from '../support/open-files.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
@@ -14,7 +14,10 @@ const RECORDS = 12_000;
 
 /** Checks the store as a member does, and resolves with the error, or 'whole'. Adds to `ways` how it was read. */
 async function checked(path: string, ways: string[]): Promise<unknown> {
-  const backend = await RecordBackend.open(await LevelTable.open(path), { ...UNGATHERED, onFailure: () => undefined });
+  const backend = await RecordBackend.open(await LevelDatabase.open(path), {
+    ...UNGATHERED,
+    onFailure: () => undefined,
+  });
   const clock = new SimulatedClock();
   const found = await new Promise((resolve) => {
     const watched: CheckedBackend = {
@@ -47,7 +50,7 @@ async function checked(path: string, ways: string[]): Promise<unknown> {
 test('damage is found, and named by its place in the store', async () => {
   await withTemporaryDirectory(async (directory) => {
     const path = `${directory}/db`;
-    const backend = await RecordBackend.open(await LevelTable.open(path), {
+    const backend = await RecordBackend.open(await LevelDatabase.open(path), {
       ...UNGATHERED,
       onFailure: () => undefined,
     });

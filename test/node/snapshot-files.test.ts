@@ -15,10 +15,10 @@ import { recordKey } from '../../src/storage/backend/record-key.ts';
 import {
   type DataDirectory,
   FILES_RECORDS_MIN,
-  LevelTable,
-  LevelTables,
+  LevelDatabase,
+  LevelDatabases,
   NodeDisk,
-  SnapshotDamagedError,
+  SnapshotCorruptError,
 } from '../../src/storage/index.ts';
 import { filesInManifest } from '../../src/storage/level-manifest.ts';
 import { chunksOf, given, openSmall } from '../suites/snapshot.suite.ts';
@@ -54,7 +54,7 @@ class Life {
   }
 
   static async begin(name: string, logger: Logger = SILENT_LOGGER): Promise<Life> {
-    const directory = await openSmall({ disk: new NodeDisk(), tables: new LevelTables(), path: `${root}/${name}` });
+    const directory = await openSmall({ disk: new NodeDisk(), tables: new LevelDatabases(), path: `${root}/${name}` });
     const saved = new SavedIndex({ directory, clock, logger });
     return new Life(directory, saved, await saved.load());
   }
@@ -144,13 +144,13 @@ test('two members that need a snapshot at the same time share one save of the in
   expect(logger.entries).toEqual([]);
 });
 
-test('files that are no part of a store are refused, and nothing is left', async () => {
+test('files that are no part of a store are rejected, and nothing is left', async () => {
   const [title, ...files] = await snapshotOfMany();
   const receiver = await Life.begin('receiver');
   const file = (name: string): Bytes => bytesOf(`${String.fromCharCode(name.length)}${name}content`);
   for (const bad of [file('../FORMAT'), file('LOCK'), file('000001.log'), bytesOf('\u00ff'), Uint8Array.of()]) {
     const chunks = given([title ?? expect.unreachable(), ...files, bad]);
-    await expect(receiver.directory.stageSnapshot(chunks)).rejects.toThrow(SnapshotDamagedError);
+    await expect(receiver.directory.stageSnapshot(chunks)).rejects.toThrow(SnapshotCorruptError);
   }
   await expect(
     receiver.directory.stageSnapshot(given([title ?? expect.unreachable(), file('CURRENT')])),
@@ -179,7 +179,7 @@ test('long keys are whole in an index that is built from the files', async () =>
 
 /** Moves the note of the saved index to where earlier builds have it. */
 async function noteAsEarlier(name: string): Promise<void> {
-  const table = await LevelTable.open(`${root}/${name}/member/db`);
+  const table = await LevelDatabase.open(`${root}/${name}/member/db`);
   const key = noteKey('index');
   const crc = present(decodeChecked(key, present(table.get(key), 'the note')), 'its CRC');
   const batch = table.batch();

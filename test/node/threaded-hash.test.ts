@@ -6,7 +6,7 @@ import { type HashReading, Store } from '../../src/mvcc/index.ts';
 import { hashInThread } from '../../src/node/maintenance/threaded-hash.ts';
 import { Reader } from '../../src/node/read/reader.ts';
 import { Slices } from '../../src/node/turn.ts';
-import { LevelTable, RecordBackend } from '../../src/storage/index.ts';
+import { LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
@@ -32,7 +32,7 @@ test('the files give the same hash, to another thread and to this one', async ()
     const onFailure = (error: Error): never => {
       throw error;
     };
-    const backend = await RecordBackend.open(await LevelTable.open(`${directory}/db`), { ...UNGATHERED, onFailure });
+    const backend = await RecordBackend.open(await LevelDatabase.open(`${directory}/db`), { ...UNGATHERED, onFailure });
     const store = new Store(backend, leasesOf());
     for (let i = 0; i < KEYS; i++) put(store, `key-${i}`);
     for (let i = 0; i < KEYS; i += 3) put(store, `key-${i}`);

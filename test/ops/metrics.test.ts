@@ -265,7 +265,7 @@ class HeldLoop {
       return { cancel: () => (this.delayMs = undefined) };
     },
   };
-  readonly loop = { activeMs: () => this.activeMs, processorWaitMs: () => this.waitedMs };
+  readonly loop = { activeMs: () => this.activeMs, cpuWaitMs: () => this.waitedMs };
 
   fireAt(ms: number, activeMs: number, waitedMs = 0): void {
     this.now = ms;

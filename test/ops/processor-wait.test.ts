@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
-import { processorWait } from '../../src/ops/cpu-wait.ts';
+import { cpuWait } from '../../src/ops/cpu-wait.ts';
 
 test('a thread that waits for a processor is measured', async () => {
-  const waitedMs = processorWait();
+  const waitedMs = cpuWait();
   if (process.platform !== 'linux') {
     expect(waitedMs()).toBe(0);
     return;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, test } from 'vitest';
-import { tellReady } from '../../src/ops/readiness.ts';
+import { notifyReady } from '../../src/ops/readiness.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -29,7 +29,7 @@ test('the service manager is told that the member is ready', async () => {
     try {
       await once(lines, 'line');
       const heard = once(lines, 'line');
-      await tellReady({ NOTIFY_SOCKET: path }, logger);
+      await notifyReady({ NOTIFY_SOCKET: path }, logger);
       expect(await heard).toEqual(['READY=1']);
       expect(logger.entries).toEqual([]);
     } finally {
@@ -40,8 +40,8 @@ test('the service manager is told that the member is ready', async () => {
 
 test('without a service manager nothing happens; one that does not answer is logged', async () => {
   const logger = new MemoryLogger();
-  await tellReady({}, logger);
+  await notifyReady({}, logger);
   expect(logger.entries).toEqual([]);
-  await tellReady({ NOTIFY_SOCKET: '/none' }, logger);
+  await notifyReady({ NOTIFY_SOCKET: '/none' }, logger);
   expect(logger.entries).toMatchObject([{ level: 'warn', fields: { 'notify-socket': '/none' } }]);
 });

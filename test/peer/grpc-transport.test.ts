@@ -4,12 +4,12 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { decodePeerFrame, encodePeerAck } from '../../src/codec/index.ts';
 import { MESSAGES_METHOD, SNAPSHOT_METHOD } from '../../src/peer/hello.ts';
 import {
-  askAllMembers,
-  askMembers,
   BULK_QUEUE_BYTES_MAX,
   BULK_UNACKED_BYTES_MAX,
   CHECK_MS,
   channelOpener,
+  fetchMembers,
+  fetchMembersFromAny,
   PEER_MESSAGE_BYTES_MAX,
   type PeerObserver,
   type PeerTransport,
@@ -100,7 +100,7 @@ describe('connecting', () => {
     expect(inbox.reports).toEqual(['2 down', '2 up']);
   });
 
-  test('a peer that refuses this member is not down', async () => {
+  test('a peer that rejects this member is not down', async () => {
     const [, port] = await world.serve('2', inbox, { clusterId: 7n });
     memberOne([port]);
     await world.until(() => logger.entries.some(({ message }) => message.includes('refuses')));
@@ -492,7 +492,7 @@ describe('a snapshot', () => {
     expect(snapshot.closed).toBe(1);
   });
 
-  test('to an unreachable peer is refused', async () => {
+  test('to an unreachable peer is rejected', async () => {
     const [gone, port] = await world.serve('2', inbox);
     await gone.close();
     const one = memberOne([port]);
@@ -525,16 +525,16 @@ describe('asking who is in the cluster', () => {
     const [gone, dead] = await world.serve('1', inbox);
     await gone.close();
     const [, port] = await world.serve('2', inbox);
-    expect(await askMembers([url(dead), 'nonsense', url(port)], channelOpener(world.clock))).toEqual({
+    expect(await fetchMembers([url(dead), 'nonsense', url(port)], channelOpener(world.clock))).toEqual({
       clusterId: 0xc1n,
       members: [],
     });
-    await expect(askMembers([url(dead), 'nonsense'], channelOpener(world.clock))).rejects.toThrow(
+    await expect(fetchMembers([url(dead), 'nonsense'], channelOpener(world.clock))).rejects.toThrow(
       /no member told .*ECONNREFUSED.*nonsense: /,
     );
-    await expect(askMembers([], channelOpener(world.clock))).rejects.toThrow('there was none to ask');
+    await expect(fetchMembers([], channelOpener(world.clock))).rejects.toThrow('there was none to ask');
     // All at once: who does not answer is left out.
     const all = [url(dead), 'nonsense', url(port), url(port)];
-    expect(await askAllMembers(all, channelOpener(world.clock))).toHaveLength(2);
+    expect(await fetchMembersFromAny(all, channelOpener(world.clock))).toHaveLength(2);
   });
 });

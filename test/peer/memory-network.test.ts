@@ -79,8 +79,8 @@ describe('messages', () => {
     const twice = two.inbox.messages.splice(0).length - COUNT;
     expect(twice).toBeGreaterThan(230);
     expect(twice).toBeLessThan(370);
-    for (let ticket = 0; ticket < COUNT; ticket++) {
-      one.transport.send([message('1', '2', { kind: 'propose', ticket, proposals: [] })]);
+    for (let requestId = 0; requestId < COUNT; requestId++) {
+      one.transport.send([message('1', '2', { kind: 'propose', requestId, proposals: [] })]);
     }
     world.clock.advance(1);
     expect(two.inbox.messages).toHaveLength(COUNT);

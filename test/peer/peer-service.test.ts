@@ -10,8 +10,8 @@ import {
   type PeerHello,
 } from '../../src/codec/index.ts';
 import {
-  askState,
   channelOpener,
+  fetchState,
   SNAPSHOT_CHUNK_BYTES_MAX,
   SNAPSHOT_STALLED_MS_MAX,
   SNAPSHOTS_RECEIVED_AT_ONCE_MAX,
@@ -104,7 +104,7 @@ describe('a hello', () => {
     expect(await open('snapshot').write(chunk).end).toEqual(end);
   });
 
-  test('that is refused repeatedly is logged once a minute', async () => {
+  test('that is rejected repeatedly is logged once a minute', async () => {
     for (let i = 0; i < 5; i++) await helloFrom(0xbadn);
     expect(logger.entries).toMatchObject([
       {
@@ -207,7 +207,7 @@ describe('a snapshot', () => {
     expect(received).toBe('begun 123 123 end');
   });
 
-  test('with a wrong checksum is refused', async () => {
+  test('with a wrong checksum is rejected', async () => {
     const stream = open('snapshot').write(FIRST_CHUNK).write(encodeSnapshotChunk({ data }));
     stream.write(encodeSnapshotChunk({ crc: (crc32c(data) ^ 1) >>> 0, last: true }));
     const end = await stream.end;
@@ -217,7 +217,7 @@ describe('a snapshot', () => {
     expect(stream.answers).toEqual([]);
   });
 
-  test('without its last chunk is refused', async () => {
+  test('without its last chunk is rejected', async () => {
     const stream = open('snapshot').write(FIRST_CHUNK).write(encodeSnapshotChunk({ data }));
     stream.finish();
     expect(await stream.end).toEqual({
@@ -230,14 +230,14 @@ describe('a snapshot', () => {
     await world.until(() => received.includes('broken off'));
   });
 
-  test('with garbage is refused', async () => {
+  test('with garbage is rejected', async () => {
     const stream = open('snapshot').write(FIRST_CHUNK).write(Uint8Array.of(0x0a, 0xff));
     expect(await stream.end).toMatchObject({ code: Status.failedPrecondition });
     await world.until(() => received.includes('broken off'));
     expect(failures).toEqual(['1']);
   });
 
-  test('without its message is refused', async () => {
+  test('without its message is rejected', async () => {
     const heartbeats = encodeSnapshotChunk({ hello: HELLO, message: heartbeat('1', '2', 1) });
     const end = { code: Status.failedPrecondition, text: 'a snapshot without its message' };
     expect(await open('snapshot').write(heartbeats).end).toEqual(end);
@@ -255,7 +255,7 @@ describe('a snapshot', () => {
     expect(received).toContain('no chunk of the snapshot');
   });
 
-  test('beyond the limit is refused, and accepted later', async () => {
+  test('beyond the limit is rejected, and accepted later', async () => {
     const go = signal();
     let begun = 0;
     inbox.takeSnapshot = async (_message, chunks) => {
@@ -275,7 +275,7 @@ describe('a snapshot', () => {
 describe('the state for a member that has lost its own', () => {
   async function ask(state: TestSnapshot): Promise<AsyncGenerator<Uint8Array>> {
     const [, own] = await world.serve('2', inbox, { clock, state });
-    return askState(channelOpener(world.clock)(`http://127.0.0.1:${own}`), HELLO, world.clock);
+    return fetchState(channelOpener(world.clock)(`http://127.0.0.1:${own}`), HELLO, world.clock);
   }
 
   async function count(chunks: AsyncIterable<Uint8Array>): Promise<number> {

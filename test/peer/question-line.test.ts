@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { RealClock } from '../../src/node/index.ts';
 import { ASK_METHOD } from '../../src/peer/hello.ts';
-import { QuestionLine } from '../../src/peer/request-channel.ts';
+import { RequestChannel } from '../../src/peer/request-channel.ts';
 import { ClientConnection, NativeServer } from '../../src/wire/index.ts';
 import { bytes, echo, text, WireFixture } from '../support/wire-fixture.ts';
 
@@ -15,14 +15,14 @@ afterEach(() => fixture.end());
 test('a connection that has used all stream ids is replaced', async () => {
   const { port } = await fixture.serve({ [ASK_METHOD]: echo });
   let opened = 0;
-  const line = new QuestionLine(() => {
+  const line = new RequestChannel(() => {
     opened++;
     return new ClientConnection({
       socket: connect({ port, host: '127.0.0.1' }),
       scheme: 'http',
       authority: 'x',
       clock: new RealClock(),
-      answerBytesMax: 1000,
+      responseBytesMax: 1000,
       keepaliveIntervalMs: 0,
       keepaliveTimeoutMs: 0,
       // Two calls are left of 2^30.

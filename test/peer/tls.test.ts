@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Authority } from '../../cluster/certificates/index.ts';
 import { RealClock } from '../../src/node/real-clock.ts';
-import { askMembers, channelOpener, type OpenChannel } from '../../src/peer/index.ts';
-import { type AllowedNames, addressProblem, Credentials, type RefusedConnection } from '../../src/tls/index.ts';
+import { channelOpener, fetchMembers, type OpenChannel } from '../../src/peer/index.ts';
+import { type AllowedNames, addressProblem, Credentials, type RejectedConnection } from '../../src/tls/index.ts';
 import { PortMux } from '../../src/wire/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { CLUSTER_ID, GrpcWorld, heartbeat, Inbox, installSnapshot, TestSnapshot } from '../support/peer-world.ts';
@@ -15,7 +15,7 @@ import { authority, CertificateFiles, HOSTS, PROTOCOL } from '../support/tls-wor
 let directory: string;
 let world: GrpcWorld;
 let inbox: Inbox;
-let refused: RefusedConnection[];
+let refused: RejectedConnection[];
 let number = 0;
 
 beforeEach(async () => {
@@ -70,7 +70,7 @@ async function serve(allowed = ANY, own?: Credentials): Promise<string> {
     allowed,
     objection: addressProblem,
   };
-  const [, port] = await world.serve('2', inbox, { tls, onRefused: (one) => refused.push(one) });
+  const [, port] = await world.serve('2', inbox, { tls, onRejected: (one) => refused.push(one) });
   return `https://127.0.0.1:${port}`;
 }
 
@@ -84,7 +84,7 @@ test('messages, snapshots and questions use mutual TLS', async () => {
     return inbox.messages.length > 0;
   });
   await one.sendSnapshot(installSnapshot('1', '2'), new TestSnapshot(3));
-  expect(await askMembers([url], openChannel)).toEqual({ clusterId: CLUSTER_ID, members: [] });
+  expect(await fetchMembers([url], openChannel)).toEqual({ clusterId: CLUSTER_ID, members: [] });
   expect(refused).toEqual([]);
 });
 
@@ -93,12 +93,12 @@ test('members that trust only their issuing authority connect', async () => {
   const url = await serve(ANY, await credentialsOf('two', issuer, HOSTS, issuer));
   const credentials = await credentialsOf('one', issuer, HOSTS, issuer);
   const openChannel = channelOpener(new RealClock(), { credentials, allowed: ANY, verifies: true });
-  expect(await askMembers([url], openChannel)).toEqual({ clusterId: CLUSTER_ID, members: [] });
-  // A certificate that the authority above has signed is refused at either end.
-  await expect(askMembers([url], await opener('three'))).rejects.toThrow('no member told');
+  expect(await fetchMembers([url], openChannel)).toEqual({ clusterId: CLUSTER_ID, members: [] });
+  // A certificate that the authority above has signed is rejected at either end.
+  await expect(fetchMembers([url], await opener('three'))).rejects.toThrow('no member told');
   const other = await credentialsOf('four', undefined, HOSTS, issuer);
   await expect(
-    askMembers([url], channelOpener(new RealClock(), { credentials: other, allowed: ANY, verifies: true })),
+    fetchMembers([url], channelOpener(new RealClock(), { credentials: other, allowed: ANY, verifies: true })),
   ).rejects.toThrow('no member told');
 });
 
@@ -158,25 +158,25 @@ test('a certificate is valid only from the addresses that it names', async () =>
   const url = await serve();
   const elsewhere = await credentialsOf('one', undefined, ['192.0.2.1']);
   const openChannel = channelOpener(new RealClock(), { credentials: elsewhere, allowed: ANY, verifies: true });
-  await expect(askMembers([url], openChannel)).rejects.toThrow('no member told');
+  await expect(fetchMembers([url], openChannel)).rejects.toThrow('no member told');
   expect(refused[0]?.error).toBe('its certificate is for IP Address:192.0.2.1, which 127.0.0.1 is not');
   const byName = await credentialsOf('one', undefined, ['localhost']);
   expect(
-    await askMembers([url], channelOpener(new RealClock(), { credentials: byName, allowed: ANY, verifies: true })),
+    await fetchMembers([url], channelOpener(new RealClock(), { credentials: byName, allowed: ANY, verifies: true })),
   ).toBeDefined();
   const anywhere = await credentialsOf('one', undefined, []);
   expect(
-    await askMembers([url], channelOpener(new RealClock(), { credentials: anywhere, allowed: ANY, verifies: true })),
+    await fetchMembers([url], channelOpener(new RealClock(), { credentials: anywhere, allowed: ANY, verifies: true })),
   ).toBeDefined();
 });
 
 test('a member with TLS and one without do not connect', async () => {
   const url = await serve();
-  await expect(askMembers([url.replace('https:', 'http:')], channelOpener(new RealClock()))).rejects.toThrow(
+  await expect(fetchMembers([url.replace('https:', 'http:')], channelOpener(new RealClock()))).rejects.toThrow(
     'no member told',
   );
   expect(refused).toMatchObject([{ error: 'plain text on a port that speaks TLS' }]);
-  await expect(askMembers([url], channelOpener(new RealClock()))).rejects.toThrow('there are no credentials for TLS');
+  await expect(fetchMembers([url], channelOpener(new RealClock()))).rejects.toThrow('there are no credentials for TLS');
 });
 
 test.each(['peer.sock', 'für 2.sock'])('members connect over the Unix socket %s', async (name) => {
@@ -190,7 +190,7 @@ test.each(['peer.sock', 'für 2.sock'])('members connect over the Unix socket %s
     },
     http: (socket) => socket.destroy(),
     tls: { credentials, clock: world.clock, requireCertificate: true, allowed: ANY, objection: addressProblem },
-    onRefused: (one) => refused.push(one),
+    onRejected: (one) => refused.push(one),
   });
   await mux.listenAt({ path });
   world.atEnd(() => mux.close());

@@ -68,7 +68,7 @@ test('old and new quorums overlap at every step of a change', () => {
   );
 });
 
-test('impossible changes are refused with the reason', () => {
+test('impossible changes are rejected with the reason', () => {
   const start = configurationOf(['1', '2'], ['3']);
   const reason = (changes: MemberChange[]) => {
     const result = configurationAfter(start, { kind: 'change', changes });
@@ -94,7 +94,7 @@ test('impossible changes are refused with the reason', () => {
   expect(reason([{ kind: 'addVoter', id: '3' }])).toBeUndefined();
 });
 
-test('a change that was planned for another configuration is refused', () => {
+test('a change that was planned for another configuration is rejected', () => {
   const basis = configurationOf(['1', '2'], ['3']);
   const promotion = { kind: 'change', changes: [{ kind: 'addVoter', id: '3' }], basis } as const;
   expect(configurationAfter(basis, promotion).ok).toBe(true);

@@ -178,7 +178,7 @@ test('the more complete log is the one with the later last term, then the longer
   expect(log.isUpToDate({ index: 9, term: 2 })).toBe(false);
 });
 
-test('the log refuses wrong use', () => {
+test('the log rejects wrong use', () => {
   const log = logOf([1, 1]);
   expect(() => log.append([entry(4, 1)])).toThrow('entry 4 does not follow 2');
   expect(() => log.append([entry(3, 0)])).toThrow('term 0 at 3 is below 1');

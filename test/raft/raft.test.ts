@@ -96,11 +96,11 @@ test('a single voter leads, and commits what is on its disk', () => {
   expect(raft.gather()).toBe(false);
   raft.persisted(write?.number ?? 0);
   expect(raft.ready().committed.map(({ index }) => index)).toEqual([3]);
-  const ticket = raft.readIndex();
-  expect(raft.ready().reads).toEqual([{ ticket, index: 3 }]);
+  const requestId = raft.readIndex();
+  expect(raft.ready().reads).toEqual([{ requestId, index: 3 }]);
 });
 
-test('proposals beyond the uncommitted limit are refused until something is committed; a single large one is taken', () => {
+test('proposals beyond the uncommitted limit are rejected until something is committed; a single large one is taken', () => {
   const raft = leader({ uncommittedBytesMax: 90 });
   const large = bytesOf('.'.repeat(1000));
   expect(raft.propose([large]).kind).toBe('appended');
@@ -126,7 +126,7 @@ test('the window is bounded in bytes too', () => {
   expect(ofKind(settle(raft), 'appendEntries').filter(({ to }) => to === '2').length).toBe(3);
 });
 
-test('reads beyond the limit are refused; one answered heartbeat serves all that wait', () => {
+test('reads beyond the limit are rejected; one answered heartbeat serves all that wait', () => {
   const raft = leader({ readsWaitingMax: 3 });
   const tickets = [raft.readIndex(), raft.readIndex(), raft.readIndex()];
   expect(raft.readIndex()).toBeUndefined();
@@ -136,7 +136,7 @@ test('reads beyond the limit are refused; one answered heartbeat serves all that
     ['3', 1],
   ]);
   raft.step({ kind: 'heartbeatResponse', round: 1, from: '3', to: '1', term: raft.term });
-  expect(raft.ready().reads).toEqual(tickets.map((ticket) => ({ ticket, index: 2 })));
+  expect(raft.ready().reads).toEqual(tickets.map((requestId) => ({ requestId, index: 2 })));
 });
 
 test('forwarded reads and proposals are bounded, and given up without an answer', () => {
@@ -163,17 +163,17 @@ test('after a change of the leader forwarded proposals are reported as lost, and
   const proposal = raft.propose([bytesOf('x')]);
   raft.step({ kind: 'heartbeat', commit: 0, round: 0, from: '3', to: '1', term: 6 });
   const { reads, proposals } = raft.ready();
-  expect(reads).toEqual([{ ticket: read, index: undefined }]);
+  expect(reads).toEqual([{ requestId: read, index: undefined }]);
   expect(proposal.kind === 'forwarded' && proposals).toEqual([
-    { ticket: proposal.kind === 'forwarded' && proposal.ticket, answer: { kind: 'unknown' } },
+    { requestId: proposal.kind === 'forwarded' && proposal.requestId, answer: { kind: 'unknown' } },
   ]);
 });
 
-test('a member that is not the leader refuses forwarded proposals definitely', () => {
+test('a member that is not the leader rejects forwarded proposals definitely', () => {
   const raft = follower();
-  const sent = hear(raft, '3', { kind: 'propose', ticket: 9, proposals: [{ kind: 'normal', data: bytesOf('x') }] });
+  const sent = hear(raft, '3', { kind: 'propose', requestId: 9, proposals: [{ kind: 'normal', data: bytesOf('x') }] });
   expect(ofKind(sent, 'proposeResponse')).toMatchObject([
-    { to: '3', ticket: 9, answer: { kind: 'refused', reason: 'noLeader' } },
+    { to: '3', requestId: 9, answer: { kind: 'refused', reason: 'noLeader' } },
   ]);
 });
 
@@ -254,8 +254,8 @@ test('wrong use is an error', () => {
 
 test('a patient member hears of a commit with the next entries, when it is due, or when it waits for it', () => {
   const raft = leader();
-  const accept = (index: number, patient: boolean) => {
-    return ofKind(hear(raft, '2', { kind: 'appendEntriesAccepted', index, patient }), 'appendEntries')
+  const accept = (index: number, lazyCommit: boolean) => {
+    return ofKind(hear(raft, '2', { kind: 'appendEntriesAccepted', index, lazyCommit }), 'appendEntries')
       .filter(({ to }) => to === '2')
       .map(({ commit, entries }) => [commit, entries.length]);
   };
@@ -271,7 +271,7 @@ test('a patient member hears of a commit with the next entries, when it is due, 
   expect(raft.owesCommit).toBe(false);
 
   expect(accept(4, true)).toEqual([]);
-  raft.tellCommit(4);
+  raft.sendCommit(4);
   expect(ofKind(settle(raft), 'appendEntries')).toMatchObject([{ to: '2', commit: 4, entries: [], quiet: true }]);
   expect(raft.owesCommit).toBe(false);
 
@@ -280,7 +280,7 @@ test('a patient member hears of a commit with the next entries, when it is due, 
 
   propose();
   expect(accept(6, true)).toEqual([]);
-  hear(raft, '2', { kind: 'readIndex', ticket: 1 });
+  hear(raft, '2', { kind: 'readIndex', requestId: 1 });
   const answer = hear(raft, '3', { kind: 'heartbeatResponse', round: 1 });
   expect(ofKind(answer, 'readIndexResponse')).toMatchObject([{ to: '2', index: 6 }]);
   const told = ofKind(answer, 'appendEntries').filter(({ to }) => to === '2');

@@ -169,9 +169,9 @@ class Trace {
         return this.#answer(id, result);
       }
       case 'read': {
-        const ticket = member.running.readIndex();
-        if (ticket === undefined) this.#lines.push(`${id}: read refused`);
-        else this.#checker.noteRead(member, ticket);
+        const requestId = member.running.readIndex();
+        if (requestId === undefined) this.#lines.push(`${id}: read refused`);
+        else this.#checker.noteRead(member, requestId);
         return;
       }
       case 'transfer':

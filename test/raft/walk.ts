@@ -197,8 +197,8 @@ class Walk {
         this.#propose(member);
         break;
       case 'read': {
-        const ticket = raft.readIndex();
-        if (ticket !== undefined) this.#checker.noteRead(member, ticket);
+        const requestId = raft.readIndex();
+        if (requestId !== undefined) this.#checker.noteRead(member, requestId);
         break;
       }
       case 'change':

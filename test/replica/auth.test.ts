@@ -28,7 +28,7 @@ async function addUsers({ auth }: Client): Promise<void> {
   await auth.userGrantRole('copier', 'reader');
 }
 
-const refusalOf = async (call: Promise<unknown>): Promise<string | undefined> =>
+const rejectionOf = async (call: Promise<unknown>): Promise<string | undefined> =>
   await call.then(
     () => undefined,
     (error: unknown) => (error instanceof ClientError ? error.code : String(error)),
@@ -50,18 +50,18 @@ test('callers have their permissions of the upstream, also after these change', 
   const through = [replica.server.endpoint];
 
   await using nobody = connect({ endpoints: through });
-  expect(await refusalOf(nobody.get('/other', { serializable: true }))).toBe('userEmpty');
-  expect(await refusalOf(nobody.put('/other', ''))).toBe('userEmpty');
-  expect(await refusalOf(nobody.status())).toBe('userEmpty');
+  expect(await rejectionOf(nobody.get('/other', { serializable: true }))).toBe('userEmpty');
+  expect(await rejectionOf(nobody.put('/other', ''))).toBe('userEmpty');
+  expect(await rejectionOf(nobody.status())).toBe('userEmpty');
 
   await using alice = connect({ endpoints: through, credentials: ALICE });
   expect((await alice.get('/app/a', { serializable: true })).kvs).toHaveLength(1);
-  expect(await refusalOf(alice.get('/other', { serializable: true }))).toBe('permissionDenied');
-  expect(await refusalOf(alice.get('', { prefix: true }))).toBe('permissionDenied');
-  expect(await refusalOf(alice.txn({ compare: [{ key: '/other', target: 'version', result: '>', to: 0 }] }))).toBe(
+  expect(await rejectionOf(alice.get('/other', { serializable: true }))).toBe('permissionDenied');
+  expect(await rejectionOf(alice.get('', { prefix: true }))).toBe('permissionDenied');
+  expect(await rejectionOf(alice.txn({ compare: [{ key: '/other', target: 'version', result: '>', to: 0 }] }))).toBe(
     'permissionDenied',
   );
-  expect(await refusalOf(alice.hashKv())).toBe('permissionDenied');
+  expect(await rejectionOf(alice.hashKv())).toBe('permissionDenied');
 
   const forbidden = alice.watch('/other')[Symbol.asyncIterator]().next();
   await expect(forbidden).rejects.toThrow(/permission denied/);
@@ -80,7 +80,7 @@ test('callers have their permissions of the upstream, also after these change', 
   const next = events.next();
   await root.auth.userRevokeRole('alice', 'app');
   await expect(next).rejects.toThrow(WatchCanceledError);
-  expect(await refusalOf(alice.get('/app/a', { serializable: true }))).toBe('permissionDenied');
+  expect(await rejectionOf(alice.get('/app/a', { serializable: true }))).toBe('permissionDenied');
 });
 
 test.each(installed())("a replica's certificate for $name gives its callers no rights", (target) =>
@@ -102,12 +102,12 @@ test.each(installed())("a replica's certificate for $name gives its callers no r
     await using replica = await running(replicaOf([`https://${endpoint}`], shown), REPLICA_PORT);
     const through = [replica.server.endpoint];
     await using nobody = connect({ endpoints: through });
-    expect(await refusalOf(nobody.get('/app/a'))).toBe('userEmpty');
-    expect(await refusalOf(nobody.put('/app/a', '2'))).toBe('userEmpty');
-    expect(await refusalOf(nobody.auth.users())).toBe('userEmpty');
+    expect(await rejectionOf(nobody.get('/app/a'))).toBe('userEmpty');
+    expect(await rejectionOf(nobody.put('/app/a', '2'))).toBe('userEmpty');
+    expect(await rejectionOf(nobody.auth.users())).toBe('userEmpty');
     await using alice = connect({ endpoints: through, credentials: ALICE });
     await alice.put('/app/a', '2');
     expect((await alice.get('/app/a')).kvs[0]?.value.toString()).toBe('2');
-    expect(await refusalOf(alice.get('/other'))).toBe('permissionDenied');
+    expect(await rejectionOf(alice.get('/other'))).toBe('permissionDenied');
   }),
 );

@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest';
 import { Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { HeldKeys } from '../../src/replica/copy/copied-keys.ts';
+import { CopiedKeys } from '../../src/replica/copy/copied-keys.ts';
 import { copyState } from '../../src/replica/copy/copy-state.ts';
-import { ANSWER_MS_MAX } from '../../src/replica/upstream/upstream.ts';
+import { RESPONSE_MS_MAX } from '../../src/replica/upstream/upstream.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
@@ -29,7 +29,7 @@ async function copied(failure: 'large' | 'slow', largeMax: number): Promise<numb
       const kvs = rest.slice(0, Number(request.limit));
       if (kvs.filter(({ value }) => value === LARGE).length <= largeMax) {
         answer(listener, pb.RangeResponse.encode({ kvs, more: kvs.length < rest.length }).finish());
-      } else if (failure === 'slow') clock.advance(ANSWER_MS_MAX);
+      } else if (failure === 'slow') clock.advance(RESPONSE_MS_MAX);
       else listener.ended({ code: Status.resourceExhausted, message: 'an answer that is too large' });
     },
     watch: (_, listener) => listener.message(pb.WatchResponse.encode({}).finish()),
@@ -39,7 +39,7 @@ async function copied(failure: 'large' | 'slow', largeMax: number): Promise<numb
     onFailure: (error) => expect.fail(String(error)),
   });
   const connection = await upstream.link.connected();
-  await copyState({ upstream, connection, clock, keys: new HeldKeys([]) }, 200, backend);
+  await copyState({ upstream, connection, clock, keys: new CopiedKeys([]) }, 200, backend);
   return backend.totals.count;
 }
 

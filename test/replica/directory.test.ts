@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
-import { HeldKeys } from '../../src/replica/copy/copied-keys.ts';
+import { CopiedKeys } from '../../src/replica/copy/copied-keys.ts';
 import { ReplicaDirectory } from '../../src/replica/copy/directory.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
@@ -17,7 +17,7 @@ test('a copy that is not wanted stays until there is a new one', async () => {
     backend: { ...UNGATHERED, onFailure: (error) => expect.unreachable(error.message) },
     logger: SILENT_LOGGER,
   });
-  const origin = { clusterId: 1n, memberId: 2n, keys: new HeldKeys(['/a/']) };
+  const origin = { clusterId: 1n, memberId: 2n, keys: new CopiedKeys(['/a/']) };
   const { backend, name } = await directory.make(origin, async () => undefined);
   await backend.close();
   expect(await directory.find(() => false)).toBeUndefined();

@@ -126,18 +126,18 @@ test.skipIf(!hasEtcd())('it begins anew when its upstream was restored from an o
 
 test("a member's data directory, another cluster and another program are refused with one line", async () => {
   await using upstream = await running(watchraft, UPSTREAM_PORT);
-  const refusal = async (endpoint: string, dataDir: string): Promise<string> => {
+  const rejection = async (endpoint: string, dataDir: string): Promise<string> => {
     const error = await replicaOf([endpoint])
       .start(REPLICA_PORT, dataDir)
       .catch((refused: Error) => refused);
     const lines = error instanceof Error ? error.message.split('\n') : ['it has started'];
     return lines.findLast((line) => line.includes('"fatal"')) ?? lines.join('\n');
   };
-  expect(await refusal(upstream.server.endpoint, upstream.dataDir)).toContain('it belongs to a member');
+  expect(await rejection(upstream.server.endpoint, upstream.dataDir)).toContain('it belongs to a member');
   await using replica = await running(replicaOf([upstream.server.endpoint]), REPLICA_PORT);
   await replica.server.kill();
   await using other = await running(watchraft, UPSTREAM_PORT + 6, { flags: ['--initial-cluster-token=other'] });
-  expect(await refusal(other.server.endpoint, replica.dataDir)).toMatch(
+  expect(await rejection(other.server.endpoint, replica.dataDir)).toMatch(
     /"fatal".*it is cluster \w+, and what is here is a copy/,
   );
   const { code, stderr } = await runProgram(process.execPath, ['dist/cli/main.js', 'replica']);

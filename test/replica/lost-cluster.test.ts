@@ -58,7 +58,7 @@ test('a new cluster from the copy has every key, revision and lease', () =>
     }
   }));
 
-test('a copy of a part of the keys is refused', () =>
+test('a copy of a part of the keys is rejected', () =>
   withTemporaryDirectory(async (directory) => {
     await using upstream = await running(watchraft, UPSTREAM_PORT);
     await using replica = await running(replicaOf([upstream.server.endpoint], ['--prefix=a/']), REPLICA_PORT);

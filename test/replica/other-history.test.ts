@@ -4,11 +4,11 @@ import { expect, test } from 'vitest';
 import { ERRORS } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { finish } from '../../src/mvcc/index.ts';
-import { Complaints } from '../../src/peer/index.ts';
-import { HeldKeys } from '../../src/replica/copy/copied-keys.ts';
+import { LogThrottle } from '../../src/peer/index.ts';
+import { CopiedKeys } from '../../src/replica/copy/copied-keys.ts';
 import { CopiedState } from '../../src/replica/copy/copied-state.ts';
-import { Follower, OtherHistoryError } from '../../src/replica/copy/replicator.ts';
-import { Arrivals } from '../../src/replica/copy/revision-waiters.ts';
+import { OtherHistoryError, Replicator } from '../../src/replica/copy/replicator.ts';
+import { RevisionWaiters } from '../../src/replica/copy/revision-waiters.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { WatchableStore } from '../../src/watch/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
@@ -48,23 +48,23 @@ async function follow(table: MemoryTable, prefix: string, history: readonly stri
       listener.message(pb.WatchResponse.encode({ header, events }).finish());
     },
   });
-  const arrivals = new Arrivals(clock, 1000, state.currentRevision);
-  const follower = new Follower({
+  const revisionWaiters = new RevisionWaiters(clock, 1000, state.currentRevision);
+  const follower = new Replicator({
     upstream,
     clock,
     logger: new MemoryLogger(),
-    complaints: new Complaints(clock),
-    keys: new HeldKeys([prefix]),
+    logThrottle: new LogThrottle(clock),
+    keys: new CopiedKeys([prefix]),
     state,
     watchable: new WatchableStore(state, clock),
-    arrivals,
+    revisionWaiters,
     introduction: '',
     heard: () => undefined,
-    copyAnew: () => expect.fail('nothing is missing'),
+    copyAgain: () => expect.fail('nothing is missing'),
   });
   // The upstream answers within this turn, also when it has no new revision.
   const turn = new Promise((resolve) => void setImmediate(resolve));
-  await Promise.race([follower.run(), turn.then(() => arrivals.reached(header.revision))]);
+  await Promise.race([follower.run(), turn.then(() => revisionWaiters.reached(header.revision))]);
   follower.stop();
   await state.backend.checkpoint();
 }

@@ -4,9 +4,9 @@ import { expect, test, vi } from 'vitest';
 import { ERRORS, type ErrorCode, prefixEnd, Status } from '../../src/base/index.ts';
 import { decodeRange } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { Permits } from '../../src/replica/auth/authorizer.ts';
+import { ReplicaAuthorizer } from '../../src/replica/auth/authorizer.ts';
 import { Identity } from '../../src/replica/auth/identity.ts';
-import { CALLERS_MAX, FRESH_MS, RELIED_MS, Rights } from '../../src/replica/auth/permissions.ts';
+import { CALLERS_MAX, FRESH_MS, RELIED_MS, UpstreamPermissions } from '../../src/replica/auth/permissions.ts';
 import { WATCHED_MAX } from '../../src/replica/auth/watched-ranges.ts';
 import { SplitWatch } from '../../src/replica/split-watch.ts';
 import { EVERYTHING } from '../../src/replica/upstream/messages.ts';
@@ -36,7 +36,7 @@ class World {
   isAway = false;
   /** Questions that are sent now wait for this. */
   delay: Promise<void> | undefined;
-  readonly rights = new Rights(
+  readonly rights = new UpstreamPermissions(
     {
       clock: this.clock,
       wasOn: undefined,
@@ -54,7 +54,7 @@ class World {
     NOBODY,
   );
   readonly alice = this.rights.caller('alice', ALICE);
-  readonly permits = new Permits(this.rights, { identity: new Identity(false) } as Upstream);
+  readonly permits = new ReplicaAuthorizer(this.rights, { identity: new Identity(false) } as Upstream);
 
   get guardedWatch(): DuplexHandler {
     return this.permits.watching({ kind: 'duplex', handler: () => undefined }).handler as DuplexHandler;
@@ -64,17 +64,17 @@ class World {
   async watch(key: string): Promise<ErrorCode | undefined> {
     const range = { key, end: undefined };
     await this.alice.learn(range);
-    return this.permits.permitOf(CALL).refusalToCreate(range);
+    return this.permits.permitOf(CALL).rejectionOfCreate(range);
   }
 
   async watchOwn(count: number): Promise<void> {
     for (let i = 0; i < count; i++) expect(await this.watch(`own-${i}`)).toBeUndefined();
   }
 
-  async refusal(key: string): Promise<ErrorCode | undefined> {
+  async rejection(key: string): Promise<ErrorCode | undefined> {
     const range = { key, end: undefined };
     await this.alice.learn(range);
-    return this.alice.refusal(range);
+    return this.alice.rejection(range);
   }
 
   /** Lets time pass and answers the questions that are sent then. */
@@ -91,14 +91,14 @@ function refused(code: ErrorCode): CallError {
 
 test('one answer serves all keys of a permission', async () => {
   const world = new World();
-  expect(await world.refusal('/app/x/1')).toBeUndefined();
+  expect(await world.rejection('/app/x/1')).toBeUndefined();
   const questions = world.asked.length;
-  expect(await world.refusal('/app/y/2')).toBeUndefined();
+  expect(await world.rejection('/app/y/2')).toBeUndefined();
   expect(world.asked).toHaveLength(questions);
-  expect(await world.refusal('/other')).toBe('permissionDenied');
+  expect(await world.rejection('/other')).toBe('permissionDenied');
   // The permission may be granted at any time.
   world.prefix = '/';
-  expect(await world.refusal('/other')).toBeUndefined();
+  expect(await world.rejection('/other')).toBeUndefined();
 });
 
 test('a revoked right ends reads and streams', async () => {
@@ -114,19 +114,19 @@ test('a revoked right ends reads and streams', async () => {
   await world.pass(FRESH_MS);
   expect(ended).toBe(1);
   release();
-  expect(await world.refusal('/app/x')).toBe('permissionDenied');
+  expect(await world.rejection('/app/x')).toBe('permissionDenied');
   world.rights.stop();
 });
 
 test('without the upstream the last known rights are used for a while', async () => {
   const world = new World();
-  await world.refusal('/app/x');
+  await world.rejection('/app/x');
   world.isAway = true;
   await world.pass(RELIED_MS - 1);
-  expect(await world.refusal('/app/x')).toBeUndefined();
+  expect(await world.rejection('/app/x')).toBeUndefined();
   await world.pass(2);
-  await expect(world.refusal('/app/x')).rejects.toThrow('away');
-  await expect(world.refusal('/never/asked')).rejects.toThrow('away');
+  await expect(world.rejection('/app/x')).rejects.toThrow('away');
+  await expect(world.rejection('/never/asked')).rejects.toThrow('away');
 });
 
 test.each<[string, (world: World) => Promise<unknown> | undefined]>([
@@ -235,19 +235,19 @@ test('a busy caller is moved once a second, and outlasts idle ones', () => {
   expect(rights.caller('alice', ALICE)).toBe(alice);
 });
 
-test('a refusal of all keys does not refuse a permitted read beside it', async () => {
+test('a rejection of all keys does not reject a permitted read beside it', async () => {
   const { permits } = new World();
   const reads = [{ key: '/app/x', end: undefined }, EVERYTHING].map((range) => permits.checkReading([range], CALL));
   expect((await Promise.allSettled(reads)).map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
 });
 
-test('a revoked right does not come back with another refusal', async () => {
+test('a revoked right does not come back with another rejection', async () => {
   const world = new World();
-  await world.refusal('/app/x');
+  await world.rejection('/app/x');
   world.prefix = '/nothing/';
   await world.pass(FRESH_MS);
   const reads = [undefined, '/app/z'].map((end) => world.permits.checkReading([{ key: '/app/x', end }], CALL));
   expect((await Promise.allSettled(reads)).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
   world.isAway = true;
-  await expect(world.refusal('/app/y')).rejects.toThrow('away');
+  await expect(world.rejection('/app/y')).rejects.toThrow('away');
 });

@@ -55,7 +55,7 @@ export class RandomWrites {
     return 0;
   }
 
-  /** Each key appears once, because etcd refuses duplicates. */
+  /** Each key appears once, because etcd rejects duplicates. */
   #operations(): Operation[] {
     const keys = new Set(Array.from({ length: 1 + below(this.#prng, 5) }, () => this.#key()));
     return Array.from(keys, (key) => (below(this.#prng, 3) === 0 ? del(key) : put(key, this.#value())));

@@ -3,11 +3,11 @@
 import { expect, test } from 'vitest';
 import { EMPTY_BYTES, KEY_INFINITY, Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { Complaints } from '../../src/peer/index.ts';
-import { HeldKeys } from '../../src/replica/copy/copied-keys.ts';
+import { LogThrottle } from '../../src/peer/index.ts';
+import { CopiedKeys } from '../../src/replica/copy/copied-keys.ts';
 import { CopiedState } from '../../src/replica/copy/copied-state.ts';
-import { Follower } from '../../src/replica/copy/replicator.ts';
-import { Arrivals } from '../../src/replica/copy/revision-waiters.ts';
+import { Replicator } from '../../src/replica/copy/replicator.ts';
+import { RevisionWaiters } from '../../src/replica/copy/revision-waiters.ts';
 import type { Upstream } from '../../src/replica/upstream/upstream.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { AUTO_WATCH_ID, CHANNEL_RESPONSES_MAX, PLAIN, WatchableStore } from '../../src/watch/index.ts';
@@ -40,26 +40,26 @@ async function following(clock: SteppedClock, upstream: Upstream) {
   const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => expect.fail(String(error)) });
   const state = await CopiedState.load(backend, clock);
   const watchable = new WatchableStore(state, clock);
-  const arrivals = new Arrivals(clock, 1000, state.currentRevision);
-  const follower = new Follower({
+  const revisionWaiters = new RevisionWaiters(clock, 1000, state.currentRevision);
+  const follower = new Replicator({
     upstream,
     clock,
     logger: new MemoryLogger(),
-    complaints: new Complaints(clock),
-    keys: new HeldKeys([]),
+    logThrottle: new LogThrottle(clock),
+    keys: new CopiedKeys([]),
     state,
     watchable,
-    arrivals,
+    revisionWaiters,
     introduction: '',
     heard: () => undefined,
-    copyAnew: () => expect.fail('nothing is compacted'),
+    copyAgain: () => expect.fail('nothing is compacted'),
   });
-  return { table, backend, watchable, arrivals, follower };
+  return { table, backend, watchable, revisionWaiters, follower };
 }
 
 test('the channel of a stream that sends never fills up', async () => {
   const clock = new SteppedClock();
-  const { watchable, arrivals, follower } = await following(clock, busyUpstream(clock));
+  const { watchable, revisionWaiters, follower } = await following(clock, busyUpstream(clock));
   const stream = watchable.newWatchStream({ peer: '', user: '', readable: () => undefined });
   const range = { key: '\0', end: KEY_INFINITY };
   stream.watch({ id: AUTO_WATCH_ID, range, startRev: 0, options: PLAIN });
@@ -76,7 +76,7 @@ test('the channel of a stream that sends never fills up', async () => {
     wanted: 1,
   };
   void follower.run();
-  await arrivals.reached(1 + REVISIONS);
+  await revisionWaiters.reached(1 + REVISIONS);
   while (watchable.sendTurns.given < 1) await Promise.resolve();
   follower.stop();
   expect([told, slowest]).toEqual([REVISIONS, 0]);

@@ -25,6 +25,6 @@ test.each([VALIDATE, ENABLE])('a downgrade is refused as by etcd: %s', (action) 
   expect(answers('', '3', 'abc', 'v3.6', '3.6.0.0', '3.6-rc')).toEqual(new Set(['badDowngradeVersion']));
 });
 
-test('a cancellation without a downgrade is refused', () => {
+test('a cancellation without a downgrade is rejected', () => {
   expect(asked(CANCEL, '')).toBe('3.7');
 });

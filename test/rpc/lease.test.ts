@@ -212,7 +212,7 @@ test('every round of keepalives renews the token, and the stream outlives it', a
   const { member, stream, settle } = withPeople(tokenOf('bob'));
   stream.ask(7);
   await settle();
-  const renew = vi.spyOn(member.identification.tokens, 'userOf').mockReturnValue(undefined);
+  const renew = vi.spyOn(member.authTracker.tokens, 'userOf').mockReturnValue(undefined);
   stream.ask(7);
   await settle();
   expect(renew).toHaveBeenCalledWith(tokenOf('bob'));
@@ -245,7 +245,7 @@ test('a lost permission also ends keepalives on an open stream', async () => {
   stream.ask(7);
   await settle();
   // The end of his token is not the end of what he began.
-  member.identification.tokens.forgetAll();
+  member.authTracker.tokens.forgetAll();
   stream.ask(7);
   await settle();
   expect([stream.answers, stream.failed]).toEqual([['7: 60', '7: 60'], undefined]);

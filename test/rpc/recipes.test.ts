@@ -218,7 +218,7 @@ test('without a lease a call gets one of a minute', async () => {
   expect(heldBy(held)).toBe('n/3e8');
 });
 
-test('refusals of KV and Lease are passed on', async () => {
+test('rejections of KV and Lease are passed on', async () => {
   const waiting = [lock('n', 99), campaign('e', 99, 'v'), unlock(''), leaderOf('e'), resign(undefined)];
   waiting.push(proclaim(undefined, 'v'), proclaim({ name: bytesOf('e'), key: bytesOf('e/1'), rev: 2, lease: 1 }, 'v'));
   await settle();
@@ -405,7 +405,7 @@ describe.each(['simple', 'jwt'])('calls that wait with a %s token', (kind) => {
     const [waiter, leaver] = [lock('n', 3), lock('n', 4)];
     await seen(() => member.watchable.gauges.watchers).toBe(7);
     member.auth.apply({ kind: 'authRoleAdd', role: 'other' });
-    member.identification.tokens.forgetAll();
+    member.authTracker.tokens.forgetAll();
     const stale = lock('n', 4);
     await seen(() => stale.error).toMatch(/invalid auth token|auth store is old/);
     member.clock.advance(3_600_000);

@@ -180,7 +180,7 @@ test('a physical compaction waits until the old revisions are gone', async () =>
   expect(heard).toEqual(['removed', 'answered']);
 });
 
-test('refusals of the machine are returned', async () => {
+test('rejections of the machine are returned', async () => {
   const it = setup();
   it.member.outcome = async () => ({ ok: false, error: 'leaseNotFound' });
   await expect(ask(it, `${KV}Put`, PUT, { key, lease: 9 })).rejects.toThrow(refused('leaseNotFound'));
@@ -236,7 +236,7 @@ test.each<[string, object, string[]]>([
   expect(it.member.asked).toEqual(asked);
 });
 
-test('a call that requires a leader is refused without one', async () => {
+test('a call that requires a leader is rejected without one', async () => {
   const it = setup();
   const wants = call({ hasleader: 'true' });
   await ask(it, `${KV}Range`, RANGE, { key }, wants);
@@ -479,7 +479,7 @@ test.each([[[]], [['nothing']], [['http://host']], [['http://host:1/path']], [['
   },
 );
 
-test('the reason of a refused change is returned', async () => {
+test('the reason of a rejected change is returned', async () => {
   const it = setup();
   it.member.change = () => Promise.reject(new RequestError('memberNotFound'));
   const remove = [pb.MemberRemoveRequest, pb.MemberRemoveResponse] as const;

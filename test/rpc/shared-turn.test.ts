@@ -36,7 +36,7 @@ test('long work is done in slices, in order, at least one piece each', () => {
         // Some lead to more.
         if (ms % 3 === 1) ask(`${name}'`, ms - 1);
       };
-      const nextTurn = (): void => {
+      const nextTick = (): void => {
         begunMs = workedMs;
         doneInTurn = 0;
         const fires = atTurnEnd;
@@ -45,11 +45,11 @@ test('long work is done in slices, in order, at least one piece each', () => {
       };
       bursts.forEach((burst, b) => {
         burst.forEach((ms, i) => ask(`${b}.${i}`, ms));
-        nextTurn();
+        nextTick();
       });
       for (let turns = 0; done.length < asked.length; turns++) {
         expect(turns).toBeLessThan(asked.length);
-        nextTurn();
+        nextTick();
       }
       expect(done).toEqual(asked);
     }),

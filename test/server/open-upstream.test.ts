@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
 import { replicaConfig } from '../../src/config/replica-config.ts';
 import { RealClock } from '../../src/node/index.ts';
-import { Complaints } from '../../src/peer/index.ts';
+import { LogThrottle } from '../../src/peer/index.ts';
 import { openUpstream } from '../../src/server/open-upstream.ts';
 
 const RUNTIME = { node: 'v20.20.2', platform: 'linux', architecture: 'x64', version: '0.1.0', commit: undefined };
@@ -20,7 +20,7 @@ test.each([true, false])('an unknown host; the replica has a copy: %s', async (h
   const clock = new RealClock();
   let hasEnded = false;
   const fatal = (): void => void (hasEnded = true);
-  const upstream = openUpstream({ config, clock, logger: SILENT_LOGGER, complaints: new Complaints(clock), fatal });
+  const upstream = openUpstream({ config, clock, logger: SILENT_LOGGER, logThrottle: new LogThrottle(clock), fatal });
   onTestFinished(() => {
     upstream.link.close();
     lookup.mockRestore();

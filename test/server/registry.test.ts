@@ -6,7 +6,7 @@ import { MemoryLogger } from '../support/memory-logger.ts';
 import { serve } from '../support/parsed-flags.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
-test('a member does not wait for a registry that refuses it', async () => {
+test('a member does not wait for a registry that rejects it', async () => {
   await using registry = await startServer({ bcryptCost: 4 });
   await using client = connect(registry);
   for (const name of ['root', 'guest']) await client.auth.userAdd(name, 'right');

@@ -2,14 +2,14 @@
 
 import { expect, test } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
-import { StoreDamagedError } from '../../src/mvcc/index.ts';
+import { StoreCorruptError } from '../../src/mvcc/index.ts';
 import { type RebuildOptions, startRebuilding } from '../../src/server/bootstrap/store-from-peers.ts';
-import { BackendDamagedError } from '../../src/storage/index.ts';
+import { BackendCorruptError } from '../../src/storage/index.ts';
 import { serve } from '../support/parsed-flags.ts';
 
 test.each([
-  [new BackendDamagedError('db', 'a wrong CRC'), true],
-  [new StoreDamagedError('a revision is missing'), true],
+  [new BackendCorruptError('db', 'a wrong CRC'), true],
+  [new StoreCorruptError('a revision is missing'), true],
   [new Error('the port is in use'), false],
 ])('only the error of a damaged store names --initial-cluster: %s', async (thrown, names) => {
   const options = { config: serve([]).config, logger: SILENT_LOGGER } as RebuildOptions;

@@ -122,7 +122,7 @@ export class Clients {
   }
 
   /**
-   * At the end: what was acknowledged is there, what was refused is not, and everything comes after what was over when
+   * At the end: what was acknowledged is there, what was rejected is not, and everything comes after what was over when
    * it began.
    */
   checkFates(): void {
@@ -205,7 +205,7 @@ export class Clients {
     return { kind: 'txn', compare: [compare], success: this.#someChanges(number), failure: this.#someChanges(number) };
   }
 
-  /** No key twice: that would be refused before it comes here. */
+  /** No key twice: that would be rejected before it comes here. */
   #someChanges(number: number): readonly Change[] {
     const changes = new Map<string, Change>();
     for (let i = below(this.#options.prng, 4); i > 0; i--) {

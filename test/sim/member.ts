@@ -8,10 +8,10 @@ import { type Entry, raftId } from '../../src/codec/index.ts';
 import type {
   BootedNode,
   ClusterMember,
-  DiskTrouble,
+  DiskFailure,
   Node,
   NodeSettings,
-  PeerEnd,
+  PeerEndpoint,
   PeerNetwork,
 } from '../../src/node/index.ts';
 import type { PeerAddress, PeerTransport } from '../../src/peer/index.ts';
@@ -307,7 +307,7 @@ export class SimulatedMember {
     return { name: this.name, peerUrls: [`http://${this.name}:2380`], clientUrls: [`http://${this.name}:2379`] };
   }
 
-  async #open(life: Life, hears: DiskTrouble): Promise<DataDirectory> {
+  async #open(life: Life, hears: DiskFailure): Promise<DataDirectory> {
     const options = {
       clock: life.clock,
       prng: this.#prng,
@@ -337,7 +337,7 @@ export class SimulatedMember {
     return directory;
   }
 
-  #join(life: Life, end: PeerEnd): Promise<PeerNetwork> {
+  #join(life: Life, end: PeerEndpoint): Promise<PeerNetwork> {
     const { network } = this.#around;
     // It has died on the way here.
     if (life.isOver) return new Promise(() => undefined);

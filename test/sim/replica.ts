@@ -5,7 +5,7 @@
  */
 
 import { below, type Logger, type Prng, pick, present, SeededPrng } from '../../src/base/index.ts';
-import { Complaints } from '../../src/peer/index.ts';
+import { LogThrottle } from '../../src/peer/index.ts';
 import type { Replica } from '../../src/replica/index.ts';
 import { type CallStatus, INTERNAL, type Methods } from '../../src/wire/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
@@ -119,15 +119,15 @@ export class SimulatedReplica implements Server {
       upstream,
       clock,
       logger: this.#logger(life),
-      complaints: new Complaints(clock),
+      logThrottle: new LogThrottle(clock),
       disk: new SlowDisk(this.#disk, disk),
       tables: new SlowTables(this.#tables, disk),
       path: '/data',
       backend: { clock, onFailure: ends },
-      keys: new code.replica.HeldKeys([]),
+      keys: new code.replica.CopiedKeys([]),
       introduction: { name: this.name, clientUrls: [] },
       memberId: BigInt(below(prng, 1000) + 1000),
-      beginsAnew: false,
+      restarts: false,
       fatal: ends,
     })
       .then((replica) => {
@@ -240,7 +240,7 @@ export class SimulatedReplica implements Server {
     const { code, prng } = this.#options;
     const { clock } = life;
     const member = present(life.node, 'a member that serves');
-    const { able, Callers, kvMethods, LeaderBound, maintenanceMethods, watchMethod } = code.rpc;
+    const { withPreconditions, Callers, kvMethods, LeaderBound, maintenanceMethods, watchMethod } = code.rpc;
     const callers = new Callers({ member, clock, jwt: undefined, usesCertificates: false });
     const options = {
       member,
@@ -260,7 +260,9 @@ export class SimulatedReplica implements Server {
       [WATCH, watchMethod(options)] as const,
     ]);
     const leaderBound = new LeaderBound(clock, ELECTION_MS, () => member.leader !== 0n);
-    const methods = new Map(Array.from(all, ([name, method]) => [name, able({ member }, leaderBound, name, method)]));
+    const methods = new Map(
+      Array.from(all, ([name, method]) => [name, withPreconditions({ member }, leaderBound, name, method)]),
+    );
     this.#services.set(life, methods);
     return methods;
   }

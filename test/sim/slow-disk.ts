@@ -128,7 +128,7 @@ export class SlowTables implements Tables {
     await stillAlive(this.#options);
     const table = await this.#tables.open(path);
     const options = this.#options;
-    // As LevelDB does, it refuses everything once something has failed.
+    // As LevelDB does, it rejects everything once something has failed.
     let failure: Error | undefined;
     const write = async (msMax: number, what: () => Promise<void>): Promise<void> => {
       await takes(options, msMax);

@@ -7,12 +7,12 @@ import {
   BATCH_BYTES_ENOUGH,
   BATCH_INTERVAL_MS,
   BATCH_SOON_MS,
-  BackendDamagedError,
+  BackendCorruptError,
   BackendFailedError,
   DataDirectoryError,
-  LevelTable,
+  DISK_FULL_RETRY_MS,
+  LevelDatabase,
   RecordBackend,
-  ROOM_RETRY_MS,
 } from '../../src/storage/index.ts';
 import { backendSuite, bytes, scanned, text } from '../suites/backend.suite.ts';
 import { MemoryTable } from '../support/memory-table.ts';
@@ -30,7 +30,7 @@ backendSuite('LevelDB', async () => {
   const directory = await makeTemporaryDirectory();
   return {
     open: async (options) =>
-      RecordBackend.open(await LevelTable.open(directory), { ...UNGATHERED, onFailure, ...options }),
+      RecordBackend.open(await LevelDatabase.open(directory), { ...UNGATHERED, onFailure, ...options }),
     dispose: () => removeDirectory(directory),
   };
 });
@@ -233,8 +233,8 @@ test('any changed bit of a record or of the summary is found at the start', asyn
       table.tamper(key, value);
       if (key.startsWith('state/')) {
         const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: () => undefined });
-        expect(() => backend.getState('alarms')).toThrow(BackendDamagedError);
-      } else await expect(scanOf(table), `${key} at ${at}`).rejects.toThrow(BackendDamagedError);
+        expect(() => backend.getState('alarms')).toThrow(BackendCorruptError);
+      } else await expect(scanOf(table), `${key} at ${at}`).rejects.toThrow(BackendCorruptError);
     }
   }
 });
@@ -278,22 +278,22 @@ test("another spelling of a record's key is found", async () => {
   await expect(scanOf(table)).rejects.toThrow('not as it was written');
 });
 
-test('a damaged record that is read later ends the backend', async () => {
+test('a corrupt record that is read later ends the backend', async () => {
   const table = await filled();
   const failures: Error[] = [];
   const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => failures.push(error) });
   const value = present(table.get('r0000000000000300000000'), 'the record');
   value[7] = (value[7] ?? 0) ^ 1;
   table.tamper('r0000000000000300000000', value);
-  expect(() => backend.getRecord(3, 0)).toThrow(BackendDamagedError);
+  expect(() => backend.getRecord(3, 0)).toThrow(BackendCorruptError);
   expect(failures).toHaveLength(1);
-  expect(() => backend.commit({ index: 9, term: 1 })).toThrow(BackendDamagedError);
+  expect(() => backend.commit({ index: 9, term: 1 })).toThrow(BackendCorruptError);
 });
 
-test('a store without a summary, and one of another format, are refused', async () => {
+test('a store without a summary, and one of another format, are rejected', async () => {
   const bare = await filled();
   bare.tamper('summary', undefined);
-  await expect(RecordBackend.open(bare, { ...UNGATHERED, onFailure })).rejects.toThrow(BackendDamagedError);
+  await expect(RecordBackend.open(bare, { ...UNGATHERED, onFailure })).rejects.toThrow(BackendCorruptError);
 
   const other = await filled();
   const numbers = new Uint8Array(new Float64Array([2, 0, 0]).buffer);
@@ -357,13 +357,13 @@ test('with a full disk reads and writes go on in memory, and reach the disk when
   for (let main = 4; main < 10; main++) put(main);
   for (const main of [2, 3, 9]) expect(text(backend.getRecord(main, 0))).toBe(`v${main}`);
 
-  clock.advance(ROOM_RETRY_MS);
+  clock.advance(DISK_FULL_RETRY_MS);
   await turn();
   expect(told).toEqual([true]);
   table.failWrites(undefined);
   await turn();
   expect(table.get(recordKey(3, 0)), 'it is not looked all the time').toBeUndefined();
-  clock.advance(ROOM_RETRY_MS);
+  clock.advance(DISK_FULL_RETRY_MS);
   await turn();
   expect(told).toEqual([true, false]);
   expect((await backend.checkpoint()).index).toBe(9);
@@ -385,7 +385,7 @@ test('what was committed while the disk was full is written amid an entry that i
   backend.apart();
   put(4);
   table.failWrites(undefined);
-  clock.advance(ROOM_RETRY_MS);
+  clock.advance(DISK_FULL_RETRY_MS);
   await turn();
   expect((await backend.checkpoint()).index).toBe(3);
   put(5);
@@ -426,8 +426,8 @@ test('a store that has lost a batch while the disk was full ends the backend', a
   await expect(backend.checkpoint()).rejects.toThrow('no space left');
   table.tamper(SUMMARY_KEY, before);
   table.failWrites(undefined);
-  clock.advance(ROOM_RETRY_MS);
+  clock.advance(DISK_FULL_RETRY_MS);
   await turn();
-  expect(failures.map(({ name }) => name)).toEqual(['BackendDamagedError']);
+  expect(failures.map(({ name }) => name)).toEqual(['BackendCorruptError']);
   await backend.close();
 });

@@ -3,13 +3,13 @@ import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { present, SeededPrng } from '../../src/base/index.ts';
 import {
-  BackendDamagedError,
+  BackendCorruptError,
   type DataDirectory,
   DataDirectoryError,
-  LevelTables,
+  LevelDatabases,
   NodeDisk,
   openDataDirectory,
-  WalDamagedError,
+  WalCorruptError,
 } from '../../src/storage/index.ts';
 import { bytes } from '../suites/backend.suite.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
@@ -32,7 +32,7 @@ function open(path: string, walPath?: string): Promise<DataDirectory> {
     walPath,
     metadata: METADATA,
     wal: WAL,
-    tables: new LevelTables(),
+    tables: new LevelDatabases(),
     backend: { ...UNGATHERED, onFailure },
   });
 }
@@ -177,12 +177,12 @@ test('an unwritable directory is named', async () => {
   });
 });
 
-test('a log and a store that do not fit are refused', async () => {
+test('a log and a store that do not fit are rejected', async () => {
   await withTemporaryDirectory(async (root) => {
     await used(`${root}/a`);
     await rename(`${root}/a/member/wal`, `${root}/wal`);
     await expect(open(`${root}/a`)).rejects.toThrow('there is no log, but the store holds entry 4');
-    await expect(open(`${root}/a`)).rejects.toThrow(WalDamagedError);
+    await expect(open(`${root}/a`)).rejects.toThrow(WalCorruptError);
 
     // A log that ends before the store.
     const short = await open(`${root}/b`);
@@ -197,7 +197,7 @@ test('a log and a store that do not fit are refused', async () => {
     await rename(`${root}/wal`, `${root}/a/member/wal`);
     await close(await open(`${root}/a`));
     await rm(`${root}/a/member/db`, { recursive: true });
-    await expect(open(`${root}/a`)).rejects.toThrow(BackendDamagedError);
+    await expect(open(`${root}/a`)).rejects.toThrow(BackendCorruptError);
     await expect(open(`${root}/a`)).rejects.toThrow('it ends with entry 0, but the log begins after entry 2');
   });
 });

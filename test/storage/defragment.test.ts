@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { SeededPrng } from '../../src/base/index.ts';
-import { LevelTable, RecordBackend } from '../../src/storage/index.ts';
+import { LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
 
@@ -24,7 +24,7 @@ test('LevelDB: defragmenting frees the deleted data while the store is read and 
     throw error;
   };
   try {
-    const backend = await RecordBackend.open(await LevelTable.open(directory), { ...UNGATHERED, onFailure });
+    const backend = await RecordBackend.open(await LevelDatabase.open(directory), { ...UNGATHERED, onFailure });
     const prng = new SeededPrng(1);
     const put = async (main: number): Promise<void> => {
       backend.putRecord(main, 0, false, noise(prng));
@@ -60,7 +60,7 @@ test('LevelDB: small stores can be defragmented, too, and repeatedly', async () 
     throw error;
   };
   try {
-    const backend = await RecordBackend.open(await LevelTable.open(directory), { ...UNGATHERED, onFailure });
+    const backend = await RecordBackend.open(await LevelDatabase.open(directory), { ...UNGATHERED, onFailure });
     const prng = new SeededPrng(1);
     let last = 1;
     for (let round = 0; round < 3; round++) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Bytes, bytesOf, crc32c } from '../../src/base/index.ts';
-import { IndexFile, IndexFileDamagedError } from '../../src/storage/datadir/index-file.ts';
+import { IndexFile, IndexFileCorruptError } from '../../src/storage/datadir/index-file.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 
 const BLOCKS = [1, 70_000, 1_100_000, 5].map((length) => new Uint8Array(length).fill(length % 251));
@@ -35,7 +35,7 @@ async function written(): Promise<Written> {
 test('a written index is read if its last CRC is the expected one', async () => {
   const { disk, file, crc } = await written();
   expect(await readOf(file, crc)).toEqual(textsOf(BLOCKS));
-  await expect(readOf(file, crc ^ 1)).rejects.toThrow(IndexFileDamagedError);
+  await expect(readOf(file, crc ^ 1)).rejects.toThrow(IndexFileCorruptError);
   const other = await file.write(all([new Uint8Array(0), bytesOf('one')]));
   expect(await readOf(file, other)).toEqual(textsOf([bytesOf('one')]));
   await file.remove();
@@ -43,7 +43,7 @@ test('a written index is read if its last CRC is the expected one', async () => 
   expect(await readOf(file, crc)).toEqual([]);
 });
 
-test('a damaged or cut file is refused', async () => {
+test('a corrupt or cut file is rejected', async () => {
   const { disk, file, crc } = await written();
   const handle = await disk.open('/member/INDEX');
   const size = await handle.sizeBytes();
@@ -51,7 +51,7 @@ test('a damaged or cut file is refused', async () => {
     const byte = new Uint8Array(1);
     await handle.read(byte, at);
     handle.write(Uint8Array.of((byte[0] as number) ^ 1), at);
-    await expect(readOf(file, crc), `a bit at ${at}`).rejects.toThrow(IndexFileDamagedError);
+    await expect(readOf(file, crc), `a bit at ${at}`).rejects.toThrow(IndexFileCorruptError);
     handle.write(byte, at);
   }
   expect(await readOf(file, crc)).toEqual(textsOf(BLOCKS));

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { below, SeededPrng } from '../../src/base/index.ts';
-import { LevelTables, NodeDisk, openDataDirectory } from '../../src/storage/index.ts';
+import { LevelDatabases, NodeDisk, openDataDirectory } from '../../src/storage/index.ts';
 import { scanned } from '../suites/backend.suite.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
@@ -41,7 +41,7 @@ test('nothing acknowledged is lost when the process is killed, however often', a
         path,
         metadata: METADATA,
         wal: { segmentBytes: 64 * 1024 },
-        tables: new LevelTables(),
+        tables: new LevelDatabases(),
         backend: { ...UNGATHERED, onFailure: () => undefined },
       });
       expect(data.wal.lastIndex).toBeGreaterThanOrEqual(acknowledged);

@@ -1,4 +1,4 @@
-/** Records of an etcd snapshot are stored as they are in it. What etcd would not have written is refused. */
+/** Records of an etcd snapshot are stored as they are in it. What etcd would not have written is rejected. */
 
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -7,7 +7,7 @@ import { type Bytes, below, bytesOf, crc32c, SeededPrng } from '../../src/base/i
 import { BoltReader, BoltWriter, encodeRevisionKey } from '../../src/codec/index.ts';
 import { decodeKeyValue, encodeKeyValue } from '../../src/mvcc/index.ts';
 import { decodeRecord } from '../../src/storage/backend/record-encoding.ts';
-import { LevelTable, LevelTables } from '../../src/storage/index.ts';
+import { LevelDatabase, LevelDatabases } from '../../src/storage/index.ts';
 import type { LeafRecords } from '../../src/storage/leaf-records.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 
@@ -47,13 +47,13 @@ async function loaded(
   const found: LeafRecords[] = [];
   const database = new BoltReader({ bytes: file.length, read: (at, length) => file.subarray(at, at + length) });
   try {
-    await new LevelTables().load(path, async (table) => {
+    await new LevelDatabases().load(path, async (table) => {
       found.push(...(await table.records({ fd, leaves: () => database.leaves('key'), compacted })));
     });
   } finally {
     closeSync(fd);
   }
-  const table = await LevelTable.open(path);
+  const table = await LevelDatabase.open(path);
   const records: string[] = [];
   for await (const some of table.scan('', 's')) {
     for (const [key, value] of some) {
@@ -105,7 +105,7 @@ test(`all records are there, whatever their size and revision (seed ${SEED})`, a
   expect(new Set(found.flatMap(({ leases }) => leases))).toEqual(new Set([-2n, -1n]));
 });
 
-test('records that etcd would not have written are refused', async () => {
+test('records that etcd would not have written are rejected', async () => {
   const refused = (rows: readonly Row[], options?: LoadOptions) => expect(loaded(rows, options)).rejects;
   await refused([put(2), put(4)]).toThrow('records are missing after revision 2.0');
   await refused([put(2), put(3, 1)]).toThrow('records are missing');

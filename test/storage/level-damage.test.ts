@@ -1,5 +1,5 @@
 /**
- * Real LevelDB files are damaged, cut and removed. Either the damage is found, or the store is in the state after an
+ * Real LevelDB files are corrupt, cut and removed. Either the damage is found, or the store is in the state after an
  * earlier commit that is not older than the last checkpoint. The log has the rest.
  */
 
@@ -7,7 +7,7 @@ import { copyFile, link, mkdir, readdir, readFile, rm, truncate, writeFile } fro
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { present } from '../../src/base/index.ts';
 import { encodeLevelLog, type LevelLogRest, levelLogRecords } from '../../src/storage/backend/level-log.ts';
-import { BackendDamagedError, DataDirectoryError, LevelTable, RecordBackend } from '../../src/storage/index.ts';
+import { BackendCorruptError, DataDirectoryError, LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
 import { bytes, scanned } from '../suites/backend.suite.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
@@ -37,7 +37,7 @@ beforeAll(async () => {
 afterAll(() => removeDirectory(root));
 
 async function opened(directory: string): Promise<RecordBackend> {
-  return await RecordBackend.open(await LevelTable.open(directory), {
+  return await RecordBackend.open(await LevelDatabase.open(directory), {
     ...UNGATHERED,
     onFailure: (error) => {
       throw error;
@@ -64,9 +64,9 @@ async function copy(from = intact): Promise<string> {
 /** `damaged`, or the applied index of a store that is whole as of then. */
 async function verdict(directory: string, valueBytes = VALUE_BYTES): Promise<'damaged' | number> {
   let backend: RecordBackend | undefined;
-  let table: LevelTable | undefined;
+  let table: LevelDatabase | undefined;
   try {
-    table = await LevelTable.open(directory);
+    table = await LevelDatabase.open(directory);
     backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: () => undefined });
     const { index } = backend.applied;
     const records = await scanned(backend);
@@ -74,7 +74,7 @@ async function verdict(directory: string, valueBytes = VALUE_BYTES): Promise<'da
     expect(records.join() === expected.join(), `the records as of commit ${index}`).toBe(true);
     return index;
   } catch (error) {
-    if (error instanceof BackendDamagedError) return 'damaged';
+    if (error instanceof BackendCorruptError) return 'damaged';
     throw error;
   } finally {
     await (backend ?? table)?.close();
@@ -104,7 +104,7 @@ test('a log file is cut before 64 changed bytes, and that is told', async () => 
     const changedAt = Math.floor(size * part);
     await flip(log, changedAt, 64);
     const told: LevelLogRest[] = [];
-    await (await LevelTable.open(directory, (rest) => told.push(rest))).close();
+    await (await LevelDatabase.open(directory, (rest) => told.push(rest))).close();
     const [rest] = told;
     expect(told).toEqual([{ file: log, offset: rest?.offset, bytes: size - (rest?.offset ?? 0) }]);
     expect(rest?.offset).toBeLessThanOrEqual(changedAt);
@@ -223,13 +223,13 @@ test('a log is read up to any changed byte', () => {
 
 test('a store that is open cannot be opened a second time', async () => {
   const directory = await copy();
-  const table = await LevelTable.open(directory);
-  await expect(LevelTable.open(directory)).rejects.toThrow(DataDirectoryError);
-  await expect(LevelTable.open(directory)).rejects.toThrow('in use by another process');
+  const table = await LevelDatabase.open(directory);
+  await expect(LevelDatabase.open(directory)).rejects.toThrow(DataDirectoryError);
+  await expect(LevelDatabase.open(directory)).rejects.toThrow('in use by another process');
   // Its log is left alone, even if it ends within a batch at the moment.
   const log = present((await filesOf(directory, '.log'))[0], 'a log');
   await writeFile(log, 'the beginning of a batch');
-  await expect(LevelTable.open(directory)).rejects.toThrow('in use by another process');
+  await expect(LevelDatabase.open(directory)).rejects.toThrow('in use by another process');
   expect(await readFile(log, 'latin1')).toBe('the beginning of a batch');
   await table.close();
   expect(await verdict(directory)).toBe(COMMITS);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { expect, test } from 'vitest';
 import { type Bytes, below, equalBytes, SeededPrng } from '../../src/base/index.ts';
-import { BATCH_INTERVAL_MS, LevelTable, RecordBackend, ROOM_RETRY_MS } from '../../src/storage/index.ts';
+import { BATCH_INTERVAL_MS, DISK_FULL_RETRY_MS, LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { SmallFileSystem } from '../support/small-file-system.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
@@ -45,7 +45,7 @@ test.each([
   const random = new SeededPrng(20_260_111);
   const told: boolean[] = [];
   const open = async (): Promise<RecordBackend> =>
-    RecordBackend.open(await LevelTable.open(path), {
+    RecordBackend.open(await LevelDatabase.open(path), {
       onFailure: (error) => expect.unreachable(error.message),
       onSpaceChange: (isFull) => void told.push(isFull),
       cacheBytes: MiB,
@@ -78,7 +78,7 @@ test.each([
       readSome();
     }
     // In vain as yet.
-    clock.advance(ROOM_RETRY_MS);
+    clock.advance(DISK_FULL_RETRY_MS);
     for (let turns = 0; turns < 200; turns++) {
       await turn();
       readSome();
@@ -87,7 +87,7 @@ test.each([
 
     await files.free();
     while (told.length < 2) {
-      clock.advance(ROOM_RETRY_MS);
+      clock.advance(DISK_FULL_RETRY_MS);
       await turn();
       readSome();
     }
@@ -115,12 +115,12 @@ test.each([
 test('a store that its owner reopens cannot be taken by another process', async () => {
   await withTemporaryDirectory(async (directory) => {
     const path = join(directory, 'db');
-    await (await LevelTable.open(path)).close();
+    await (await LevelDatabase.open(path)).close();
     // The owner reads this meanwhile.
     const copy = new ClassicLevel(join(path, 'reading'));
     await copy.open();
-    await expect(LevelTable.open(path)).rejects.toThrow('it is in use by another process');
+    await expect(LevelDatabase.open(path)).rejects.toThrow('it is in use by another process');
     await copy.close();
-    await (await LevelTable.open(path)).close();
+    await (await LevelDatabase.open(path)).close();
   });
 });

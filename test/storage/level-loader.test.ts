@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Bytes, below, bytesOf, crc32c, type Prng, SeededPrng } from '../../src/base/index.ts';
 import { compiled, compiledMemory, FREE_FROM, SLACK_BYTES } from '../../src/storage/compiled.ts';
-import { LevelTable, LevelTables, type OrderedTable } from '../../src/storage/index.ts';
+import { LevelDatabase, LevelDatabases, type OrderedTable } from '../../src/storage/index.ts';
 import { LevelFileThreads } from '../../src/storage/level-file-threads.ts';
 import { decompressSnappy, snappyBytesMax } from '../../src/storage/snappy.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
@@ -38,7 +38,7 @@ test(`LevelDB has the rows, and merges them with others (seed ${SEED})`, async (
   );
   const loaded = [...keys].toSorted();
   const expected: string[] = [];
-  await new LevelTables().load(path, async (rows) => {
+  await new LevelDatabases().load(path, async (rows) => {
     for (const [i, key] of loaded.entries()) {
       const value = bytesFrom(random, i % 5000 === 1 ? 9_000_000 : below(random, 2000));
       rows.row(bytesOf(key), value);
@@ -46,7 +46,7 @@ test(`LevelDB has the rows, and merges them with others (seed ${SEED})`, async (
       await rows.room();
     }
   });
-  const table = await LevelTable.open(path);
+  const table = await LevelDatabase.open(path);
   expect(await contentOf(table)).toEqual(expected);
   expect(loaded.every((key) => table.get(key) !== undefined)).toBe(true);
 

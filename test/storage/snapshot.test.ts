@@ -3,17 +3,17 @@ import { expect, test } from 'vitest';
 import { below, present, SeededPrng } from '../../src/base/index.ts';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from '../../src/peer/index.ts';
 import {
-  BackendDamagedError,
+  BackendCorruptError,
   type DataDirectory,
-  LevelTables,
+  DISK_FULL_RETRY_MS,
+  LevelDatabases,
   NodeDisk,
   openDataDirectory,
-  ROOM_RETRY_MS,
   SNAPSHOTS_STAGED_MAX,
   STATE_CHUNK_BYTES_MAX,
   type StagedSnapshot,
   type Tables,
-  WalDamagedError,
+  WalCorruptError,
 } from '../../src/storage/index.ts';
 import { scanned } from '../suites/backend.suite.ts';
 import {
@@ -38,7 +38,7 @@ const RUNS = Number(process.env['SNAPSHOT_RUNS'] ?? 60);
 
 snapshotSuite('LevelDB', async () => {
   const path = await makeTemporaryDirectory();
-  return { disk: new NodeDisk(), tables: new LevelTables(), path, dispose: () => removeDirectory(path) };
+  return { disk: new NodeDisk(), tables: new LevelDatabases(), path, dispose: () => removeDirectory(path) };
 });
 
 snapshotSuite('memory', async () => ({
@@ -61,7 +61,7 @@ async function snapshotOf(to: number, index: number, term: number): Promise<Uint
   return chunks;
 }
 
-test('a changed or cut snapshot is refused', async () => {
+test('a changed or cut snapshot is rejected', async () => {
   const [whole] = await snapshotOf(5, 3, 1);
   const directory = await openSmall({ disk: new MemoryDisk(), tables: new MemoryTables(), path: '/data' });
   for (let at = 0; at < present(whole, 'a chunk').length; at++) {
@@ -139,14 +139,14 @@ test('a full disk is told of the store in use only', async () => {
   await staged.activate();
   expect(told).toEqual([true, false]);
   // The old store is still tried again.
-  clock.advance(ROOM_RETRY_MS);
+  clock.advance(DISK_FULL_RETRY_MS);
   await directory.backend.close();
   expect(told).toEqual([true, false]);
   await staged.backend.close();
   await directory.wal.close();
 });
 
-test('a damaged or missing name of the store in use is an error', async () => {
+test('a corrupt or missing name of the store in use is an error', async () => {
   const disk = new MemoryDisk();
   const tables = new MemoryTables();
   const directory = await openSmall({ disk, tables, path: '/data' });
@@ -162,7 +162,7 @@ test('a damaged or missing name of the store in use is an error', async () => {
     const copy = disk.copy();
     const file = copy.bytesOf('/data/member/DB');
     file[at] = (file[at] ?? 0) ^ 1;
-    await expect(openSmall({ disk: copy, tables, path: '/data' }), `byte ${at}`).rejects.toThrow(BackendDamagedError);
+    await expect(openSmall({ disk: copy, tables, path: '/data' }), `byte ${at}`).rejects.toThrow(BackendCorruptError);
   }
   const without = disk.copy();
   await without.remove('/data/member/DB');
@@ -171,7 +171,7 @@ test('a damaged or missing name of the store in use is an error', async () => {
   await expect(openSmall({ disk, tables, path: '/data' })).rejects.toThrow('it is missing; there is nothing');
 });
 
-test('a store that is ahead of its log without a snapshot is refused', async () => {
+test('a store that is ahead of its log without a snapshot is rejected', async () => {
   const disk = new MemoryDisk();
   const tables = new MemoryTables();
   const before = await openSmall({ disk, tables, path: '/data' });
@@ -181,7 +181,7 @@ test('a store that is ahead of its log without a snapshot is refused', async () 
   await closeAll(before);
   fill(staged.backend, 10, 11, 7);
   await staged.backend.close();
-  await expect(openSmall({ disk, tables, path: '/data' })).rejects.toThrow(WalDamagedError);
+  await expect(openSmall({ disk, tables, path: '/data' })).rejects.toThrow(WalCorruptError);
 });
 
 /** Its process is killed as it makes the new name of the store in use durable. */

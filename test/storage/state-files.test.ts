@@ -7,12 +7,12 @@ import { decodeRevisionKey } from '../../src/codec/index.ts';
 import { hashFiles } from '../../src/node/maintenance/hash-files.ts';
 import { linkTables } from '../../src/storage/backend/level-copy.ts';
 import {
-  BackendDamagedError,
+  BackendCorruptError,
   FILES_RECORDS_MIN,
-  LevelTable,
+  LevelDatabase,
   openStateFiles,
   RecordBackend,
-  type StatePlace,
+  type StatePosition,
   type StateSnapshot,
   type TakeRecord,
 } from '../../src/storage/index.ts';
@@ -30,7 +30,7 @@ beforeEach(async () => {
 afterEach(() => removeDirectory(directory));
 
 const opened = async (): Promise<RecordBackend> =>
-  RecordBackend.open(await LevelTable.open(`${directory}/db`), {
+  RecordBackend.open(await LevelDatabase.open(`${directory}/db`), {
     ...UNGATHERED,
     onFailure: (error) => {
       throw error;
@@ -164,7 +164,7 @@ test(`of 300 changed bytes each is noticed, or changes nothing that is read (see
     changed[at] = (changed[at] as number) ^ (1 << below(random, 8));
     await writeFile(`${place.path}/${table}`, changed);
     const found = await read().catch((error: unknown) => error);
-    if (found instanceof BackendDamagedError) noticed++;
+    if (found instanceof BackendCorruptError) noticed++;
     else expect(found, `byte ${at} of ${whole.length}`).toEqual(expected);
   }
   expect(noticed).toBeGreaterThan(200);
@@ -178,13 +178,13 @@ test('a table file that is missing is damage, and is not waited for', async () =
   const path = `${directory}/db`;
   const [table = ''] = (await readdir(path)).filter((name) => name.endsWith('.ldb'));
   await rm(`${path}/${table}`);
-  await expect(linkTables(path, `${directory}/copy`)).rejects.toThrow(BackendDamagedError);
+  await expect(linkTables(path, `${directory}/copy`)).rejects.toThrow(BackendCorruptError);
 });
 
-const hashAt = (place: StatePlace, revision: number): Promise<number> =>
+const hashAt = (place: StatePosition, revision: number): Promise<number> =>
   hashFiles({ place, revision, compactRevision: -1 }, [], () => undefined);
 
-test.each<[string, (place: StatePlace, backend: RecordBackend) => unknown]>([
+test.each<[string, (place: StatePosition, backend: RecordBackend) => unknown]>([
   ['a hash', (place) => hashAt(place, 50)],
   ['a refused hash', (place) => expect(hashAt(place, 500)).rejects.toThrow('nothing of revision')],
   ['a refused opening', (place) => expect(() => openStateFiles({ ...place, appliedIndex: 9 })).toThrow('go up to')],

@@ -9,7 +9,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { below, present, SeededPrng } from '../../src/base/index.ts';
 import type { Entry, HardState, SnapshotMark } from '../../src/codec/index.ts';
-import { type RecoveredWal, Wal, WalDamagedError } from '../../src/storage/index.ts';
+import { type RecoveredWal, Wal, WalCorruptError } from '../../src/storage/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { entry, METADATA, stateOf } from '../support/wal-entry.ts';
 
@@ -142,7 +142,7 @@ async function openInVain(life: Life): Promise<void> {
   await ticks(below(life.random, 60));
   end(life);
   for (const { reason } of (await opening).filter((each) => each.status === 'rejected')) {
-    if (reason instanceof WalDamagedError) throw reason;
+    if (reason instanceof WalCorruptError) throw reason;
   }
 }
 
@@ -201,7 +201,7 @@ test('after any crash the log has everything that was acknowledged', async () =>
   );
 });
 
-test('damage to a closed log is refused, or has no effect', async () => {
+test('damage to a closed log is rejected, or has no effect', async () => {
   let refused = 0;
   await fc.assert(
     fc.asyncProperty(work, fc.nat(), async (steps, seed) => {
@@ -221,7 +221,7 @@ test('damage to a closed log is refused, or has no effect', async () => {
         try {
           expect(stateOf(await Wal.open(disk, '/d', { segmentBytes: SEGMENT_BYTES }))).toBe(intact);
         } catch (error) {
-          if (!(error instanceof WalDamagedError)) throw error;
+          if (!(error instanceof WalCorruptError)) throw error;
           refused++;
         }
       }

@@ -1,5 +1,6 @@
 /**
- * Every byte of a log is damaged once: it is refused, or nothing of it is lost. And what each kind of end is taken for.
+ * Every byte of a log is corrupt once: it is rejected, or nothing of it is lost. And what each kind of end is taken
+ * for.
  */
 
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -12,7 +13,7 @@ import {
   sealAt,
   WalRecordWriter,
 } from '../../src/codec/index.ts';
-import { Wal, WalDamagedError } from '../../src/storage/index.ts';
+import { Wal, WalCorruptError } from '../../src/storage/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { entries, entry, hardState, indexesOf, METADATA, stateOf } from '../support/wal-entry.ts';
 
@@ -46,12 +47,12 @@ async function opened(disk: MemoryDisk): Promise<string> {
     const found = await Wal.open(disk, '/d', OPTIONS);
     return `${stateOf(found)}${found.cut === undefined ? '' : `\ncut ${found.cut.bytes}`}`;
   } catch (error) {
-    if (error instanceof WalDamagedError) return 'damaged';
+    if (error instanceof WalCorruptError) return 'damaged';
     throw error;
   }
 }
 
-describe('a byte is damaged', () => {
+describe('a byte is corrupt', () => {
   let disk: MemoryDisk;
   let intact: string;
   beforeAll(async () => {
@@ -94,8 +95,8 @@ describe('a byte is damaged', () => {
     const seal = present(findSeal(bytes, 0), 'the first seal');
     bytes[seal.end + 12] = (bytes[seal.end + 12] ?? 0) ^ 1;
     const error: unknown = await Wal.open(copy, '/d', OPTIONS).catch((failure: unknown) => failure);
-    expect(error).toBeInstanceOf(WalDamagedError);
-    if (!(error instanceof WalDamagedError)) return;
+    expect(error).toBeInstanceOf(WalCorruptError);
+    if (!(error instanceof WalCorruptError)) return;
     expect(error.file).toBe(file);
     expect(error.offset).toBe(seal.end);
     expect(error.message).toContain(`${file} at byte ${seal.end}`);
@@ -175,7 +176,7 @@ describe('the end of the log', () => {
     await (await Wal.open(copy, '/d', large)).wal.close();
     const sector = Math.ceil(begin / 512) * 512;
     copy.bytesOf(path).fill(0, sector, sector + 512);
-    await expect(Wal.open(copy, '/d', large)).rejects.toThrow(WalDamagedError);
+    await expect(Wal.open(copy, '/d', large)).rejects.toThrow(WalCorruptError);
   });
 
   test('data behind the cut never reappears', async () => {
@@ -193,7 +194,7 @@ describe('the end of the log', () => {
     expect(indexesOf(await Wal.open(copy, '/d', large))).toBe('1..3 4@2..4@2');
   });
 
-  test('a log that ends before its own commit index is damaged', async () => {
+  test('a log that ends before its own commit index is corrupt', async () => {
     const writer = new WalRecordWriter();
     writer.begin(0, 1000);
     writer.opening();

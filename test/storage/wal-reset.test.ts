@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { InvariantError } from '../../src/base/index.ts';
-import { type RecoveredWal, Wal, WalDamagedError } from '../../src/storage/index.ts';
+import { type RecoveredWal, Wal, WalCorruptError } from '../../src/storage/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { entries, entry, hardState, indexesOf, METADATA } from '../support/wal-entry.ts';
 
@@ -128,7 +128,7 @@ test("a gap between two files is damage, unless the header has a snapshot's mark
   for (const other of [index - 1, index + 1, 1]) {
     const copy = disk.copy();
     await copy.rename(`/d/${second}`, `/d/${second.slice(0, 17)}${other.toString(16).padStart(16, '0')}.wal`);
-    await expect(Wal.open(copy, '/d', OPTIONS), `${other}`).rejects.toThrow(WalDamagedError);
+    await expect(Wal.open(copy, '/d', OPTIONS), `${other}`).rejects.toThrow(WalCorruptError);
   }
 });
 

@@ -14,16 +14,16 @@ const BODIES: readonly MessageBody[] = [
   { kind: 'requestVoteResponse', granted: true },
   { kind: 'requestPreVoteResponse', granted: false },
   { kind: 'appendEntries', prevIndex: 4, prevTerm: 2, commit: 3, entries: [], quiet: true },
-  { kind: 'appendEntriesAccepted', index: 5, patient: true },
+  { kind: 'appendEntriesAccepted', index: 5, lazyCommit: true },
   { kind: 'appendEntriesRejected', prevIndex: 5, agreeIndex: 4, agreeTerm: 1 },
   { kind: 'heartbeat', commit: 3, round: 8 },
   { kind: 'heartbeatResponse', round: 8 },
   { kind: 'timeoutNow' },
   { kind: 'transferLeadership', target: '2' },
-  { kind: 'propose', ticket: 77, proposals: [{ kind: 'normal', data: Uint8Array.of(1, 2, 3) }] },
-  { kind: 'proposeResponse', ticket: 77, answer: { kind: 'appended', index: 5, term: 3 } },
-  { kind: 'readIndex', ticket: 78 },
-  { kind: 'readIndexResponse', ticket: 78, index: 5 },
+  { kind: 'propose', requestId: 77, proposals: [{ kind: 'normal', data: Uint8Array.of(1, 2, 3) }] },
+  { kind: 'proposeResponse', requestId: 77, answer: { kind: 'appended', index: 5, term: 3 } },
+  { kind: 'readIndex', requestId: 78 },
+  { kind: 'readIndexResponse', requestId: 78, index: 5 },
 ];
 
 const byKind = (a: Message, b: Message): number => (a.kind < b.kind ? -1 : 1);
@@ -220,7 +220,7 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
       expect(order).toEqual(['installed', 'sent']);
     });
 
-    test('that the receiver refuses fail, and the source is closed', async () => {
+    test('that the receiver rejects fail, and the source is closed', async () => {
       const [one, two] = await pair(world);
       two.inbox.takeSnapshot = () => Promise.reject(new Error('I have a newer one'));
       const snapshot = new TestSnapshot(1000);
@@ -324,7 +324,7 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
       expect(snapshots.map(({ closed }) => closed)).toEqual(snapshots.map(() => 1));
     });
 
-    test('to unknown peers are refused', async () => {
+    test('to unknown peers are rejected', async () => {
       const [one] = await pair(world);
       const snapshot = new TestSnapshot(2);
       expect(await outcome(one.transport.sendSnapshot(installSnapshot('1', '9'), snapshot))).toContain('no peer 9');

@@ -12,8 +12,8 @@ import {
   openDataDirectory,
   SNAPSHOTS_OPEN_MAX,
   SNAPSHOTS_STAGED_MAX,
-  SnapshotDamagedError,
-  SnapshotRefusedError,
+  SnapshotCorruptError,
+  SnapshotRejectedError,
   STATE_CHUNK_BYTES_MAX,
   type StateSnapshot,
   type Tables,
@@ -259,7 +259,7 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     const whole = present((await sent(under))[0], 'a chunk');
     const directory = await openSmall(under);
     const refused = async (chunks: AsyncIterable<Bytes>): Promise<void> => {
-      await expect(directory.stageSnapshot(chunks)).rejects.toThrow(SnapshotDamagedError);
+      await expect(directory.stageSnapshot(chunks)).rejects.toThrow(SnapshotCorruptError);
     };
     for (let part = 0; part < 12; part++) {
       const damaged = whole.slice();
@@ -286,15 +286,15 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     const directory = await openSmall(under);
     fill(directory.backend, 2, 9, 0);
     const open = await Promise.all(Array.from({ length: SNAPSHOTS_OPEN_MAX }, () => directory.backend.snapshot()));
-    await expect(directory.backend.snapshot()).rejects.toThrow(SnapshotRefusedError);
+    await expect(directory.backend.snapshot()).rejects.toThrow(SnapshotRejectedError);
     open.pop()?.close();
     open.push(await directory.backend.snapshot());
-    await expect(directory.backend.snapshot()).rejects.toThrow(SnapshotRefusedError);
+    await expect(directory.backend.snapshot()).rejects.toThrow(SnapshotRejectedError);
 
     const staged = await Promise.all(
       Array.from({ length: SNAPSHOTS_STAGED_MAX }, () => directory.stageSnapshot(given(chunks))),
     );
-    await expect(directory.stageSnapshot(given(chunks))).rejects.toThrow(SnapshotRefusedError);
+    await expect(directory.stageSnapshot(given(chunks))).rejects.toThrow(SnapshotRejectedError);
     await staged.pop()?.discard();
     staged.push(await directory.stageSnapshot(given(chunks)));
     for (const each of staged) await each.discard();

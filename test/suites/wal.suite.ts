@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { InvariantError } from '../../src/base/index.ts';
-import { type Disk, type RecoveredWal, Wal, WalDamagedError, WalWriteError } from '../../src/storage/index.ts';
+import { type Disk, type RecoveredWal, Wal, WalCorruptError, WalWriteError } from '../../src/storage/index.ts';
 import { entries, entry, hardState, indexesOf, METADATA } from '../support/wal-entry.ts';
 import type { DiskUnderTest } from './disk.suite.ts';
 
@@ -246,7 +246,7 @@ export function walSuite(name: string, make: () => Promise<DiskUnderTest>): void
     expect(names.length).toBeGreaterThan(2);
     for (const file of names) {
       await disk.rename(`${directory}/${file}`, `${directory}/aside`);
-      await expect(Wal.open(disk, directory, OPTIONS), file).rejects.toThrow(WalDamagedError);
+      await expect(Wal.open(disk, directory, OPTIONS), file).rejects.toThrow(WalCorruptError);
       await disk.rename(`${directory}/aside`, `${directory}/${file}`);
     }
     expect(indexesOf(await Wal.open(disk, directory, OPTIONS))).toBe('1..60');
@@ -268,7 +268,7 @@ export function walSuite(name: string, make: () => Promise<DiskUnderTest>): void
     await foreign.read(bytes, 0);
     const ours = await disk.open(`${directory}/${file}`);
     ours.write(bytes, 0);
-    await expect(Wal.open(disk, directory, OPTIONS)).rejects.toThrow(WalDamagedError);
+    await expect(Wal.open(disk, directory, OPTIONS)).rejects.toThrow(WalCorruptError);
     await ours.close();
     await foreign.close();
   });

@@ -58,7 +58,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
       expect(message?.equals(Buffer.concat([large, bytes('end')]))).toBe(true);
     });
 
-    test('a request of the largest size is accepted, a larger one refused', async () => {
+    test('a request of the largest size is accepted, a larger one rejected', async () => {
       const running = await fixture.serve({ [METHOD]: unary((request) => bytes(String(request.length))) });
       const largest = await running.client.unary(METHOD, Buffer.alloc(REQUEST_BYTES_MAX));
       expect(largest.messages.map(text)).toEqual([String(REQUEST_BYTES_MAX)]);

@@ -125,7 +125,7 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
       await expectServing(running);
     });
 
-    test('an incomplete message is refused', async () => {
+    test('an incomplete message is rejected', async () => {
       const handled: string[] = [];
       const running = await fixture.serve({
         [METHOD]: echo,

@@ -1,7 +1,7 @@
 /** The processes that this one has started, and those that they have started. */
 
 import { readdirSync, readFileSync } from 'node:fs';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTick } from 'node:timers/promises';
 
 /** None where the system has no /proc. */
 export function descendants(pid: number = process.pid): readonly number[] {
@@ -26,5 +26,5 @@ export async function killDescendants(spared: readonly number[]): Promise<void> 
       // It has ended by itself.
     }
   }
-  while (descendants().some((pid) => others.includes(pid))) await nextTurn();
+  while (descendants().some((pid) => others.includes(pid))) await nextTick();
 }

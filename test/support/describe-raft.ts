@@ -9,7 +9,7 @@
 import { type Bytes, unreachable } from '../../src/base/index.ts';
 import type { Configuration } from '../../src/raft/configuration.ts';
 import type { Entry, Position } from '../../src/raft/entry.ts';
-import type { Message, ProposeAnswer } from '../../src/raft/message.ts';
+import type { LeaderVerdict, Message } from '../../src/raft/message.ts';
 import type { ForwardOutcome, HardState, MemberProgress, Ready, SoftState, Status } from '../../src/raft/ready.ts';
 
 /** Longer data is cut in a line. */
@@ -45,7 +45,7 @@ export function describeEntries(entries: readonly Entry[]): string {
   return `[${entries.map(describeEntry).join(', ')}]`;
 }
 
-export function describeAnswer(answer: ProposeAnswer | ForwardOutcome['answer']): string {
+export function describeAnswer(answer: LeaderVerdict | ForwardOutcome['answer']): string {
   switch (answer.kind) {
     case 'appended':
       return `appended at ${describePosition(answer)}`;

@@ -4,9 +4,9 @@ import { AuthStore } from '../../src/auth/index.ts';
 import { Leases } from '../../src/lease/index.ts';
 import type { RangeOperation, RangeResult, TxnOperation, TxnResult } from '../../src/mvcc/index.ts';
 import {
+  AuthTracker,
   type ClusterMember,
   type HashAt,
-  Identification,
   type LeaseAccess,
   type Member,
   type MemberStatus,
@@ -39,7 +39,7 @@ export class FakeMember implements Member {
   get auth(): AuthStore {
     return this.#auth;
   }
-  readonly identification = new Identification(new SteppedClock(), 300_000, () => this.auth);
+  readonly authTracker = new AuthTracker(new SteppedClock(), 300_000, () => this.auth);
   now: MemberStatus = {
     leader: this.memberId,
     term: 3,

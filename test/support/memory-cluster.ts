@@ -16,7 +16,7 @@ import {
   type BootOptions,
   boot,
   type ClusterMember,
-  type DiskTrouble,
+  type DiskFailure,
   type Node,
   type NodeSettings,
 } from '../../src/node/index.ts';
@@ -36,7 +36,7 @@ export const PROPOSAL_TIMEOUT_MS = 7000;
 const CLUSTER_ID = 0xc1n;
 const SEGMENT_BYTES = 256 * 1024;
 
-const DEAF: DiskTrouble = { storeFailed: () => undefined, spaceChanged: () => undefined };
+const DEAF: DiskFailure = { storeFailed: () => undefined, spaceChanged: () => undefined };
 
 const SETTINGS: NodeSettings = {
   quotaBytes: 0,
@@ -215,7 +215,7 @@ export class MemoryMember {
   }
 
   /** Opens the member's disk while it does not run. An empty disk is prepared for this cluster. */
-  open(hears: DiskTrouble = DEAF, clusterId: bigint = CLUSTER_ID): Promise<DataDirectory> {
+  open(hears: DiskFailure = DEAF, clusterId: bigint = CLUSTER_ID): Promise<DataDirectory> {
     return openDataDirectory({
       disk: this.through(this.disk),
       path: '/data',

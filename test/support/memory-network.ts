@@ -13,7 +13,7 @@
  */
 
 import { assert, type Bytes, below, type Clock, fraction, type Prng } from '../../src/base/index.ts';
-import { ANSWER_MS_MAX, PROBE_MS, SNAPSHOTS_SENT_AT_ONCE_MAX } from '../../src/peer/limits.ts';
+import { PROBE_MS, RESPONSE_MS_MAX, SNAPSHOTS_SENT_AT_ONCE_MAX } from '../../src/peer/limits.ts';
 import type { OutgoingSnapshot, PeerAddress, PeerReceiver, PeerTransport } from '../../src/peer/transport.ts';
 import type { MemberId, Message, MessageOf } from '../../src/raft/index.ts';
 import { MemorySnapshot } from './memory-snapshot.ts';
@@ -149,7 +149,7 @@ export class MemoryNetwork {
   /** For MemoryPeers. Question and answer each go the way of a message. */
   carryQuestion(from: MemberId, to: MemberId, question: Bytes): Promise<Bytes> {
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.after(ANSWER_MS_MAX, () => reject(new Error(`no answer from member ${to}`)));
+      const timer = this.#clock.after(RESPONSE_MS_MAX, () => reject(new Error(`no answer from member ${to}`)));
       const failed = (error: Error): void => {
         timer.cancel();
         reject(error);

@@ -1,4 +1,6 @@
-/** The twin of LevelTables. A crash strikes each of its tables, and may bring back ruins of those that were removed. */
+/**
+ * The twin of LevelDatabases. A crash strikes each of its tables, and may bring back ruins of those that were removed.
+ */
 
 import { below, type Prng } from '../../src/base/index.ts';
 import type { OrderedTable, Tables } from '../../src/storage/backend/ordered-table.ts';

@@ -27,7 +27,7 @@ export function serve(argv: readonly string[], given: Given = {}): { config: Ser
 }
 
 /** The error that is logged when the process ends with 1. */
-export function refusal(argv: readonly string[], given: Given = {}): unknown {
+export function rejection(argv: readonly string[], given: Given = {}): unknown {
   const parsed = run(argv, given);
   if (parsed.kind !== 'exit') return 'accepted';
   expect(parsed).toMatchObject({ code: 1, stdout: '', stderr: '' });

@@ -18,7 +18,7 @@ import {
   peerMethods,
 } from '../../src/peer/index.ts';
 import type { MemberId, Message, MessageBody, MessageOf } from '../../src/raft/index.ts';
-import type { OnRefused, TlsPolicy } from '../../src/tls/index.ts';
+import type { OnRejected, TlsPolicy } from '../../src/tls/index.ts';
 import { GrpcJsServer } from '../../src/wire/grpc-js/server.ts';
 import { type GrpcServer, type Methods, NativeServer, PortMux, type WireKind } from '../../src/wire/index.ts';
 import { GRPC_OPTIONS } from './grpc-options.ts';
@@ -171,7 +171,7 @@ export interface GrpcMemberOptions {
   readonly reportDown?: (peer: MemberId, isDown: boolean) => void;
   /** The server's TLS. */
   readonly tls?: TlsPolicy;
-  readonly onRefused?: OnRefused;
+  readonly onRejected?: OnRejected;
   /** Hears who speaks to the server. */
   readonly heardFrom?: (peer: PeerGreeting) => void;
   /** The server's implementation. */
@@ -184,7 +184,10 @@ export class PeerServer {
   readonly #mux: PortMux;
   readonly #sockets = new Set<Socket>();
 
-  constructor(methods: Methods, { tls, onRefused, wire }: Pick<GrpcMemberOptions, 'tls' | 'onRefused' | 'wire'> = {}) {
+  constructor(
+    methods: Methods,
+    { tls, onRejected, wire }: Pick<GrpcMemberOptions, 'tls' | 'onRejected' | 'wire'> = {},
+  ) {
     const Server = wire === 'grpc-js' ? GrpcJsServer : NativeServer;
     this.#server = new Server({
       methods,
@@ -198,7 +201,7 @@ export class PeerServer {
       },
       http: (socket) => socket.destroy(),
       tls,
-      onRefused,
+      onRejected,
     });
   }
 

@@ -11,11 +11,11 @@
  *   joint configuration.
  * - State machine safety: all members apply the same entries in the same order, without a gap.
  * - A read index is not older than anything that was committed when the read was requested.
- * - A refused proposal is in no log. An appended one is applied where it was appended, or an entry of a
+ * - A rejected proposal is in no log. An appended one is applied where it was appended, or an entry of a
  *   later term is.
  */
 
-import type { Entry, MemberId, Message, Raft, Ready, Ticket } from '../../src/raft/index.ts';
+import type { Entry, MemberId, Message, Raft, Ready, RequestId } from '../../src/raft/index.ts';
 import type { ClusterMember, ClusterObserver, MachineState } from './raft-cluster.ts';
 import { contentOf } from './raft-cluster.ts';
 
@@ -61,9 +61,9 @@ export class RaftChecker implements ClusterObserver {
     for (const entry of ready.committed) {
       expect(member.hasDurably(entry), `${member.id} is to apply ${entry.index}/${entry.term}, not on its disk yet`);
     }
-    for (const { ticket, index } of ready.reads) this.#checkRead(member, ticket, index);
-    for (const { ticket, answer } of ready.proposals) {
-      const contents = this.#forwarded.get(keyOf(member, ticket)) ?? [];
+    for (const { requestId, index } of ready.reads) this.#checkRead(member, requestId, index);
+    for (const { requestId, answer } of ready.proposals) {
+      const contents = this.#forwarded.get(keyOf(member, requestId)) ?? [];
       if (answer.kind === 'refused') for (const content of contents) this.#refused.add(content);
     }
   }
@@ -90,13 +90,13 @@ export class RaftChecker implements ClusterObserver {
 
   // ---- What the clients did ----
 
-  noteRead(member: ClusterMember, ticket: Ticket): void {
-    this.#reads.set(keyOf(member, ticket), this.commitMax);
+  noteRead(member: ClusterMember, requestId: RequestId): void {
+    this.#reads.set(keyOf(member, requestId), this.commitMax);
   }
 
   noteProposed(member: ClusterMember, contents: readonly string[], result: ReturnType<Raft['propose']>): void {
     if (result.kind === 'refused') for (const content of contents) this.#refused.add(content);
-    if (result.kind === 'forwarded') this.#forwarded.set(keyOf(member, result.ticket), contents);
+    if (result.kind === 'forwarded') this.#forwarded.set(keyOf(member, result.requestId), contents);
     if (result.kind !== 'appended') return;
     for (let i = 0; i < contents.length; i++) this.#appendedBy(member).set(result.index + i, result.term);
   }
@@ -229,8 +229,8 @@ export class RaftChecker implements ClusterObserver {
     this.#digests.set(index, digest);
   }
 
-  #checkRead(member: ClusterMember, ticket: Ticket, index: number | undefined): void {
-    const key = keyOf(member, ticket);
+  #checkRead(member: ClusterMember, requestId: RequestId, index: number | undefined): void {
+    const key = keyOf(member, requestId);
     const least = this.#reads.get(key);
     expect(least !== undefined, `${member.id} got an answer to a read it did not ask for, or a second one`);
     this.#reads.delete(key);
@@ -249,7 +249,7 @@ export class RaftChecker implements ClusterObserver {
   }
 }
 
-const keyOf = (member: ClusterMember, ticket: Ticket): string => `${member.id}/${member.lives}/${ticket}`;
+const keyOf = (member: ClusterMember, requestId: RequestId): string => `${member.id}/${member.lives}/${requestId}`;
 
 function expect(condition: boolean, what: string): asserts condition {
   if (!condition) throw new Error(`unsafe: ${what}`);

@@ -7,7 +7,7 @@ import { SILENT_LOGGER } from '../../src/base/index.ts';
 import { type RestoreRequest, restoreFile } from '../../src/cli/snapshot/snapshot-restore.ts';
 import { decodeKeyValue, type Store } from '../../src/mvcc/index.ts';
 import { AppliedState } from '../../src/node/apply/applied-state.ts';
-import { LevelTables, NodeDisk, openDataDirectory } from '../../src/storage/index.ts';
+import { LevelDatabases, NodeDisk, openDataDirectory } from '../../src/storage/index.ts';
 import { rangeOperation } from './range-operation.ts';
 import { SimulatedClock } from './simulated-clock.ts';
 import { withTemporaryDirectory } from './temporary-directory.ts';
@@ -37,7 +37,7 @@ export async function restored<T>(
     disk: new NodeDisk(),
     path: directory,
     metadata: { nodeId: 0n, clusterId: 0n },
-    tables: new LevelTables(),
+    tables: new LevelDatabases(),
     backend: { ...UNGATHERED, onFailure: () => undefined },
   });
   try {

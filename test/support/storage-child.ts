@@ -4,7 +4,7 @@
  */
 
 import { argv, stdout } from 'node:process';
-import { LevelTables, NodeDisk, openDataDirectory } from '../../src/storage/index.ts';
+import { LevelDatabases, NodeDisk, openDataDirectory } from '../../src/storage/index.ts';
 import { UNGATHERED } from './ungathered.ts';
 import { entry, METADATA } from './wal-entry.ts';
 
@@ -14,7 +14,7 @@ const data = await openDataDirectory({
   path,
   metadata: METADATA,
   wal: { segmentBytes: 64 * 1024 },
-  tables: new LevelTables(),
+  tables: new LevelDatabases(),
   backend: {
     ...UNGATHERED,
     onFailure: (error) => {

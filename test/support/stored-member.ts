@@ -62,7 +62,7 @@ export class StoredMember extends FakeMember {
     this.#index++;
     this.revision = this.#state.currentRevision;
     if (!applied.ok) return applied;
-    this.identification.applied(asked, this.#index);
+    this.authTracker.applied(asked, this.#index);
     if (applied.events.length > 0) this.watchable.notify(this.revision, applied.events);
     const { result } = applied;
     if (result.kind === 'auth') return { ok: true, result: { ...result, index: this.#index } };

@@ -8,7 +8,7 @@ import { SimulatedClock } from './simulated-clock.ts';
 
 export const BCRYPT_COST_MIN = 4;
 
-type Identified = Pick<Member, 'auth' | 'identification' | 'readIndex' | 'status'>;
+type Identified = Pick<Member, 'auth' | 'authTracker' | 'readIndex' | 'status'>;
 
 export interface TestAuthOptions {
   readonly clock?: Clock;
@@ -32,7 +32,7 @@ export const tokenOf = (user: string): string => `${user.padEnd(16, 'x')}.1`;
 
 /** Root, and users who may do what is listed, each by a role of his own; auth is on, and all have tokens. */
 export function people(
-  { auth, identification }: { readonly auth: AuthStore; readonly identification: Member['identification'] },
+  { auth, authTracker }: { readonly auth: AuthStore; readonly authTracker: Member['authTracker'] },
   users: Readonly<Record<string, readonly Permission[]>>,
 ): void {
   const requests: AuthRequest[] = [...user('root'), { kind: 'authUserGrantRole', name: 'root', role: 'root' }];
@@ -42,7 +42,7 @@ export function people(
     requests.push({ kind: 'authUserGrantRole', name, role: name });
   }
   for (const request of [...requests, { kind: 'authEnable' } as const]) auth.apply(request);
-  for (const name of ['root', ...Object.keys(users)]) identification.tokens.assign(tokenOf(name), name);
+  for (const name of ['root', ...Object.keys(users)]) authTracker.tokens.assign(tokenOf(name), name);
 }
 
 function user(name: string): readonly AuthRequest[] {

@@ -11,7 +11,7 @@ import {
   type CredentialFiles,
   Credentials,
   type FlagFile,
-  type RefusedConnection,
+  type RejectedConnection,
   type TlsPolicy,
   type TlsProtocol,
 } from '../../src/tls/index.ts';
@@ -71,7 +71,7 @@ export interface ServeOptions extends Partial<Omit<TlsPolicy, 'credentials'>> {
 
 export interface TlsPort extends AsyncDisposable {
   readonly port: number;
-  readonly refused: RefusedConnection[];
+  readonly refused: RejectedConnection[];
   readonly logger: MemoryLogger;
 }
 
@@ -79,7 +79,7 @@ export async function serveTls(options: ServeOptions): Promise<TlsPort> {
   const { files, protocol = PROTOCOL, needsCurrentLists = false, clock = new RealClock(), ...others } = options;
   const { methods, wire, ...policy } = others;
   const logger = new MemoryLogger();
-  const refused: RefusedConnection[] = [];
+  const refused: RejectedConnection[] = [];
   const clientPort = await plainPort((one) => refused.push(one), methods, wire);
   const { port } = await clientPort.listen('127.0.0.1', 0, {
     credentials: new Credentials({ purpose: 'test', files, protocol, needsCurrentLists, clock, logger }),
@@ -92,7 +92,7 @@ export async function serveTls(options: ServeOptions): Promise<TlsPort> {
 }
 
 export async function plainPort(
-  onRefused: (refused: RefusedConnection) => void,
+  onRejected: (refused: RejectedConnection) => void,
   methods: Readonly<Record<string, Method>> = {},
   wire: WireKind = 'native',
 ): Promise<ClientPort> {
@@ -112,7 +112,7 @@ export async function plainPort(
         throw error;
       },
     },
-    onRefused,
+    onRejected,
   });
 }
 

@@ -71,7 +71,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * Names that give access to the platform or a clock, which some folders must not use. (The compiler refuses the others,
+ * Names that give access to the platform or a clock, which some folders must not use. (The compiler rejects the others,
  * because these folders have no platform types.)
  */
 const IMPURE =

@@ -27,7 +27,7 @@ const FORBIDDEN = [
     'mvcc must not import watch: imports run strictly downward',
   ],
   [
-    'src/storage/wal/wal.ts',
+    'src/storage/index.ts',
     "import { Logger } from '../ops/index.ts';",
     'storage must not import ops: imports run strictly downward',
   ],
@@ -38,7 +38,11 @@ const FORBIDDEN = [
     'rpc must not import client: imports run strictly downward',
   ],
   ['src/base/key.ts', "import { etcdserverpb } from '../gen/etcd.js';", 'base is pure and must not import gen'],
-  ['src/client/kv/kv.ts', "import { Store } from '../mvcc/index.ts';", 'client may import base and gen only, not mvcc'],
+  [
+    'src/client/client.ts',
+    "import { Store } from '../mvcc/index.ts';",
+    'client may import base and gen only, not mvcc',
+  ],
   [
     'cluster/local.ts',
     "import { main } from '../src/cli/index.ts';",
@@ -46,7 +50,7 @@ const FORBIDDEN = [
   ],
   [
     'src/node/node.ts',
-    "import { Wal } from '../storage/wal.ts';",
+    "import { Wal } from '../storage/wal/wal.ts';",
     'src/storage/wal/wal.ts is not the door of storage: import src/storage/index.ts',
   ],
   ['src/node/node.ts', "import { twin } from '../../test/support/twin.ts';", 'src must not import test'],

@@ -179,7 +179,7 @@ describe('a client must show a certificate', () => {
     );
   });
 
-  test('revoked certificates are refused', async () => {
+  test('revoked certificates are rejected', async () => {
     const revoked = await ca.issue({ commonName: 'revoked' });
     const list = server.write('crl', ca.revoke([(await ca.issue({ commonName: 'other' })).cert, revoked.cert]));
     await using port = await serveKnown({ files: { revoked: list } });

@@ -127,7 +127,7 @@ test('an unreadable directory is logged, too', async () => {
   );
 });
 
-test('a certificate that is revoked later is refused from then on', async () => {
+test('a certificate that is revoked later is rejected from then on', async () => {
   const ca = await authority();
   const clock = new SteppedClock();
   const made = files();

@@ -10,7 +10,7 @@ import { askHttp, serveTls } from '../support/tls-world.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 
-test('a certificate is made for its hosts, and used until it expires or is damaged', async () => {
+test('a certificate is made for its hosts, and used until it expires or is corrupt', async () => {
   await withTemporaryDirectory(async (path) => {
     const directory = join(path, 'fixtures', 'client');
     const now = Date.now();

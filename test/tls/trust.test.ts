@@ -104,7 +104,7 @@ describe('a revocation list', () => {
     );
   });
 
-  test('past its date refuses all certificates of its authority with --strict-crl-check', async () => {
+  test('past its date rejects all certificates of its authority with --strict-crl-check', async () => {
     const { list } = await revoking(new Date(Date.now() - DAY_MS));
     const needsCurrentLists = true;
     await using port = await serve({

@@ -38,7 +38,7 @@ class Bench {
   /** A put of each letter, in one slice. */
   putAll(keys: string, value?: string): void {
     for (const key of keys) this.collect(key, value);
-    this.store.tellCollected();
+    this.store.notifyCollected();
   }
 
   /** 'w1 2,3' for each response and watcher. */

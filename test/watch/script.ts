@@ -143,7 +143,7 @@ export class Story {
         fragment: false,
       },
     });
-    this.#say(result.ok ? `${name} w${result.id} created at ${stream.rev()}` : `${name} refused: ${result.refusal}`);
+    this.#say(result.ok ? `${name} w${result.id} created at ${stream.rev()}` : `${name} refused: ${result.rejection}`);
   }
 
   #progress(name: string, args: Arguments): void {

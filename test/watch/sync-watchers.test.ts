@@ -292,7 +292,7 @@ test('the events of a revision with many keys are handled in slices, once for al
   const events = history.apply(keys.map((key) => ({ type: 'delete', key })));
   expect(store.notify(3, events)).toBe(false);
   const done: string[] = [];
-  store.onceTold(() => done.push('all told'));
+  store.afterNotified(() => done.push('all told'));
   for (expectSlice(); done.length === 0; expectSlice()) clock.advance(1);
   for (const stream of streams) expect(stream.take()?.events).toHaveLength(keys.length);
 

@@ -93,7 +93,7 @@ export class WatchModel {
       isOpen = this.#store.collect(this.rev, events);
       if (!isOpen) break;
     }
-    if (isOpen) this.#store.tellCollected();
+    if (isOpen) this.#store.notifyCollected();
     this.#read();
   }
 
@@ -122,7 +122,7 @@ export class WatchModel {
     if (!result.ok) {
       const inUse = reader.told.get(id)?.compacted === false || reader.stream.queued > 0;
       const empty = range.end !== undefined && range.key >= range.end;
-      assert(empty || inUse, `refused without reason: ${result.refusal}`);
+      assert(empty || inUse, `refused without reason: ${result.rejection}`);
       return;
     }
     const before = reader.told.get(result.id);

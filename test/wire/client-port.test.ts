@@ -10,8 +10,8 @@ import {
   ClientPort,
   type ExchangeHandler,
   HeldBytes,
-  type HttpAnswer,
   type HttpHandler,
+  type HttpResponse,
   type HttpRoutes,
   PortMux,
   plainError,
@@ -226,8 +226,8 @@ test('connections beyond the limit are cut off and reported', async () => {
   const refused: string[] = [];
   const accepted: net.Socket[] = [];
   const take = (socket: net.Socket): void => void accepted.push(socket);
-  const onRefused = ({ error }: { readonly error: string }): void => void refused.push(error);
-  const mux = new PortMux({ grpc: take, http: take, connectionsMax: 2, onRefused });
+  const onRejected = ({ error }: { readonly error: string }): void => void refused.push(error);
+  const mux = new PortMux({ grpc: take, http: take, connectionsMax: 2, onRejected });
   const { port } = await mux.listen('127.0.0.1', 0);
   cleanups.push(() => mux.close());
   const open = async (): Promise<net.Socket> => {
@@ -255,7 +255,7 @@ test('connections beyond the limit are cut off and reported', async () => {
 
 test('closing finishes running requests and cuts off idle connections', async () => {
   const arrived = signal();
-  const slow = signal<HttpAnswer>();
+  const slow = signal<HttpResponse>();
   const routes: HttpRoutes = new Map<string, HttpHandler>([
     ['/hello', () => ({ status: 200, body: 'hello' })],
     [

@@ -72,5 +72,5 @@ test.each([
 ])('%s is asked again as %s', async (url, expected) => {
   const server = new HttpServer({ routes: new Map(), onError: (_, error) => expect.unreachable(String(error)) });
   const answer = expected === undefined ? { status: 404 } : { status: 307, headers: { Location: expected } };
-  expect(await server.answerHttp2('POST', url)).toMatchObject(answer);
+  expect(await server.serveHttp2('POST', url)).toMatchObject(answer);
 });

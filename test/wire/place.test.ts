@@ -90,7 +90,7 @@ test('a socket file of a killed process is replaced; one in use and other files 
   expect(existsSync(file)).toBe(true);
 });
 
-test('with separate addresses HTTP requests to the gRPC address are refused with an explanation', async () => {
+test('with separate addresses HTTP requests to the gRPC address are rejected with an explanation', async () => {
   const port = await clientPort();
   const host = '127.0.0.1';
   const grpc = await port.listenAt({ host, port: 0 }, { serves: 'grpc' });
@@ -117,7 +117,7 @@ async function guarded(access: HttpAccess): Promise<(headers: Record<string, str
     });
 }
 
-test('a request for an unlisted host is refused with the remedy', async () => {
+test('a request for an unlisted host is rejected with the remedy', async () => {
   const ask = await guarded(new HttpAccess(['Etcd.example', '::1']));
   expect((await ask({ host: 'etcd.example:2379' })).status).toBe(200);
   expect((await ask({ host: '[::1]:2379' })).status).toBe(200);
@@ -128,7 +128,7 @@ test('a request for an unlisted host is refused with the remedy', async () => {
     routes: new Map(),
     access: new HttpAccess(['a']),
     onError: () => undefined,
-  }).answerHttp2('GET', '/');
+  }).serveHttp2('GET', '/');
   expect(answer).toBe('http1Only');
 });
 
@@ -151,7 +151,7 @@ test('only pages of listed origins and of the server itself may call', async () 
 test("without lists browsers may call under the server's names from its own pages; other programs are not restricted", async () => {
   const access = new HttpAccess([], [], new Set(['etcd.example']));
   const status = (path: string, headers: Readonly<Record<string, string>>, isSecure = false): number =>
-    access.refusal(headers, path, isSecure)?.status ?? 200;
+    access.rejection(headers, path, isSecure)?.status ?? 200;
   const put = '/v3/kv/put';
   expect(access.isRestricted).toBe(false);
   expect(access.headersFor('http://b.example')).toEqual({ Vary: 'Origin' });

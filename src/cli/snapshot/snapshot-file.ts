@@ -17,9 +17,9 @@ import { pipeline } from 'node:stream/promises';
 import { Worker } from 'node:worker_threads';
 import { createGunzip } from 'node:zlib';
 import { type Bytes, bytesOf, equalBytes, messageOf, SILENT_LOGGER } from '../../base/index.ts';
-import { BoltDamagedError, BoltReader, type BoltSource, isBolt } from '../../codec/index.ts';
+import { BoltCorruptError, BoltReader, type BoltSource, isBolt } from '../../codec/index.ts';
 import { NoEtcdSnapshotError, RealClock } from '../../node/index.ts';
-import { LevelTables, NodeDisk, SnapshotDamagedError } from '../../storage/index.ts';
+import { LevelDatabases, NodeDisk, SnapshotCorruptError } from '../../storage/index.ts';
 
 const PAGE_BYTES = 512;
 const HASH_BYTES = 32;
@@ -49,7 +49,7 @@ export async function withSnapshotFile<T>(path: string, read: (file: SnapshotFil
   try {
     return await read(file);
   } catch (error) {
-    const isAboutContent = [BoltDamagedError, NoEtcdSnapshotError, SnapshotDamagedError].some(
+    const isAboutContent = [BoltCorruptError, NoEtcdSnapshotError, SnapshotCorruptError].some(
       (kind) => error instanceof kind,
     );
     throw isAboutContent ? new Error(`${path}: ${(error as Error).message}`, { cause: error }) : error;
@@ -107,7 +107,7 @@ export class SnapshotFile {
     return this.#handle.fd;
   }
 
-  /** The database of a snapshot in etcd's format. Throws BoltDamagedError. */
+  /** The database of a snapshot in etcd's format. Throws BoltCorruptError. */
   database(): BoltReader {
     return new BoltReader(this.#source());
   }
@@ -205,7 +205,7 @@ const PACKED: readonly (readonly [name: string, beginning: Bytes])[] = [
 ];
 
 const OURS = bytesOf('watchraft snapshot ');
-/** As much as tells what a file is: the first two pages of a database, one of which may be damaged. */
+/** As much as tells what a file is: the first two pages of a database, one of which may be corrupt. */
 const BEGINNING_BYTES = 2 * 4096;
 
 function formatOf(path: string, source: BoltSource): SnapshotFile['format'] {
@@ -245,7 +245,7 @@ async function* copyOf(path: string): AsyncIterable<Bytes> {
   const { copyForEtcd } = await import('../../replica/index.ts');
   yield* copyForEtcd({
     disk: new NodeDisk(),
-    tables: new LevelTables(),
+    tables: new LevelDatabases(),
     path,
     // Whatever fails is told by a rejection.
     backend: { clock: new RealClock(), onFailure: () => undefined },

@@ -10,7 +10,7 @@ import type { Note } from '../../config/index.ts';
 import { bootstrapProblem, parse, type ServerConfig } from '../../config/index.ts';
 import { EtcdImport, RealClock, restoreSnapshot } from '../../node/index.ts';
 import { describedCluster } from '../../server/index.ts';
-import { errorCode, LevelTables, NodeDisk, openDataDirectory } from '../../storage/index.ts';
+import { errorCode, LevelDatabases, NodeDisk, openDataDirectory } from '../../storage/index.ts';
 import { type SnapshotFile, withSnapshotFile } from './snapshot-file.ts';
 
 /** The log of the new member has nothing in it, and begins anew when the member starts. */
@@ -76,7 +76,7 @@ async function restoreInto(
     path: config.dataDirectory,
     walPath: config.walDirectory,
     metadata: { nodeId: identity.memberId, clusterId: identity.clusterId },
-    tables: new LevelTables(),
+    tables: new LevelDatabases(),
     wal: { segmentBytes: LOG_BYTES },
     isForRestore: true,
     // Whatever fails is told by a rejection.
@@ -119,10 +119,10 @@ async function reserve(dataDirectory: string): Promise<void> {
   await disk.syncDirectory(dataDirectory);
 }
 
-/** Rejects with `refusal` if there is something in it. */
-async function emptyPlace(path: string, refusal: string): Promise<Place> {
+/** Rejects with `rejection` if there is something in it. */
+async function emptyPlace(path: string, rejection: string): Promise<Place> {
   try {
-    if ((await namesIn(path)).length > 0) throw new Error(refusal);
+    if ((await namesIn(path)).length > 0) throw new Error(rejection);
     return { path, isThere: true };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { path, isThere: false };

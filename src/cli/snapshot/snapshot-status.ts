@@ -7,7 +7,7 @@ import { type SnapshotFile, withSnapshotFile } from './snapshot-file.ts';
 
 type StatusFormat = 'simple' | 'table' | 'json' | 'fields';
 
-/** Rejects if the file cannot be read, is damaged, or has changed since it was saved. */
+/** Rejects if the file cannot be read, is corrupt, or has changed since it was saved. */
 export async function snapshotStatus(path: string, format: StatusFormat): Promise<string> {
   return withSnapshotFile(path, async (file) => {
     // etcd's own database has no hash.

@@ -63,7 +63,7 @@ export class Keyspace {
     return this.#prefix.length === 0 ? key : key.subarray(this.#prefix.length);
   }
 
-  /** Adds the prefix. An empty key stays empty, so that the server refuses it. */
+  /** Adds the prefix. An empty key stays empty, so that the server rejects it. */
   #key(bytes: Bytes): Bytes {
     return this.#prefix.length === 0 || bytes.length === 0 ? bytes : Buffer.concat([this.#prefix, bytes]);
   }

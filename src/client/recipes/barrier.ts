@@ -10,7 +10,7 @@
 import type { ClientCalls } from '../calls.ts';
 import { checkName } from '../kv/key-input.ts';
 import { checkNames } from '../options.ts';
-import { Patience, WAIT, type WaitOptions } from '../transport/deadline.ts';
+import { Deadline, WAIT, type WaitOptions } from '../transport/deadline.ts';
 import type { CallOptions } from '../transport/transport.ts';
 import { persistently, untilChanged } from './wait-queue.ts';
 
@@ -48,7 +48,7 @@ export class Barrier {
    */
   async wait(options: WaitOptions = {}): Promise<void> {
     checkNames('wait', options, WAIT);
-    const patience = new Patience(`the barrier '${this.name}' was not released`, options);
+    const patience = new Deadline(`the barrier '${this.name}' was not released`, options);
     const { signal } = patience;
     try {
       for (;;) {

@@ -18,7 +18,7 @@ import { LeaseLostError } from '../lease/lease.ts';
 import { Session } from '../lease/session.ts';
 import { checkNames, type Names } from '../options.ts';
 import { printAs } from '../printing.ts';
-import { Patience, WAIT, type WaitOptions } from '../transport/deadline.ts';
+import { Deadline, WAIT, type WaitOptions } from '../transport/deadline.ts';
 import type { Fence } from './fence.ts';
 import { enterLine, type Place, untilChanged, whoIsBefore } from './wait-queue.ts';
 
@@ -52,7 +52,7 @@ export class Lock implements Fence, AsyncDisposable {
   readonly key: Bytes;
   /**
    * The revision at which the key was created. Each holder has a greater one than those before, so other systems can
-   * refuse a holder that is out of date. For writes to the store there is `{ fence: lock }`.
+   * reject a holder that is out of date. For writes to the store there is `{ fence: lock }`.
    */
   readonly revision: number;
   readonly #session: Session;
@@ -108,7 +108,7 @@ export interface Turn {
  */
 export async function takeTurn(client: ClientCalls, line: LineOptions, options: LockOptions): Promise<Turn> {
   checkNames('a lock', options, LOCK);
-  const patience = new Patience(`'${line.name}' was not free`, options);
+  const patience = new Deadline(`'${line.name}' was not free`, options);
   try {
     for (;;) {
       try {
@@ -129,10 +129,10 @@ async function standInLine(
   client: ClientCalls,
   { own, others, value }: LineOptions,
   ttl: number | undefined,
-  patience: Patience,
+  patience: Deadline,
 ): Promise<Turn> {
   const session = await Session.begin(client, { ttl, signal: patience.signal });
-  const both = new Patience('', { signal: patience.signal });
+  const both = new Deadline('', { signal: patience.signal });
   both.follow(session.signal);
   const { signal } = both;
   try {

@@ -1,7 +1,7 @@
 /**
  * The token of a client with a user. The client gets it with its name and password before the first call, and uses it
- * for all calls. If a server refuses a call because of its token, the client gets another one and repeats the call.
- * That is safe for writes too, because a refused call had no effect.
+ * for all calls. If a server rejects a call because of its token, the client gets another one and repeats the call.
+ * That is safe for writes too, because a rejected call had no effect.
  */
 
 import { ClientError } from '../error.ts';
@@ -17,7 +17,7 @@ export const NO_TOKEN = '';
 
 const STALE: ReadonlySet<string> = new Set(['invalidAuthToken', 'oldAuthRevision', 'userEmpty']);
 
-/** Whether a call was refused because of its token. */
+/** Whether a call was rejected because of its token. */
 export function isStaleToken(error: unknown): boolean {
   return error instanceof ClientError && STALE.has(error.code);
 }
@@ -42,7 +42,7 @@ export class SignIn {
     return this.#token;
   }
 
-  /** Forgets a token that was refused. A newer one stays. */
+  /** Forgets a token that was rejected. A newer one stays. */
   refused(token: string): void {
     if (token !== this.#known) return;
     this.#known = undefined;

@@ -13,7 +13,7 @@ import { type Bytes, EMPTY_BYTES, present, Status, TIMER_MS_MAX } from '../../ba
 import { ClientError, closedError } from '../error.ts';
 import { REAL_CLOCK } from '../real-clock.ts';
 import { type ClientTls, grpcClientOf } from './endpoint.ts';
-import { Pulse, SILENCE_MS } from './health-probe.ts';
+import { HealthProbe, SILENCE_MS } from './health-probe.ts';
 
 /** The end of a stream. */
 export interface StreamStatus {
@@ -80,13 +80,13 @@ const asBytes = (buffer: Buffer): Bytes => buffer;
 export class Connection {
   readonly endpoint: string;
   readonly #client: GrpcClient;
-  readonly #pulse: Pulse;
+  readonly #healthProbe: HealthProbe;
   #isClosed = false;
 
   constructor(endpoint: string, tls: ClientTls | undefined) {
     this.endpoint = endpoint;
     this.#client = grpcClientOf(endpoint, tls);
-    this.#pulse = new Pulse(REAL_CLOCK, () => this.#answers());
+    this.#healthProbe = new HealthProbe(REAL_CLOCK, () => this.#answers());
   }
 
   /** Makes a call of one request and one answer. Rejects with a ClientError or the signal's reason. */
@@ -105,7 +105,7 @@ export class Connection {
         reject(new ClientError(Status.unavailable, this.#hangs));
         cancel();
       };
-      const stopWaiting = leaveWhenHung ? this.#pulse.wait(giveUp) : undefined;
+      const stopWaiting = leaveWhenHung ? this.#healthProbe.wait(giveUp) : undefined;
       signal?.addEventListener('abort', cancel, { once: true });
     });
   }
@@ -131,9 +131,9 @@ export class Connection {
       call.cancel();
       end({ code: Status.unavailable, message: this.#hangs });
     };
-    const stopWaiting = leaveWhenHung ? this.#pulse.wait(giveUp) : undefined;
+    const stopWaiting = leaveWhenHung ? this.#healthProbe.wait(giveUp) : undefined;
     call.on('data', (message: Bytes) => {
-      this.#pulse.heard();
+      this.#healthProbe.heard();
       if (!ended) listeners.onMessage(message);
     });
     // The 'status' has the error as well. Without a listener the 'error' would be thrown.
@@ -164,7 +164,7 @@ export class Connection {
   /** Closes the connection. Calls that were sent may still be answered. */
   close(): void {
     this.#isClosed = true;
-    this.#pulse.close();
+    this.#healthProbe.close();
     this.#client.close();
     // grpc-js resolves an IP address at the end of the turn, and then connects even if it is closed.
     setImmediate(() => this.#client.close());
@@ -183,7 +183,7 @@ export class Connection {
   ): () => void {
     const metadata = metadataOf(token ? { token } : {});
     const answered = (error: ServiceError | null, response: Bytes | undefined): void => {
-      if (error === null) this.#pulse.heard();
+      if (error === null) this.#healthProbe.heard();
       if (error === null) done(undefined, present(response, 'the answer of a call that succeeded'));
       else done(new ClientError(statusOf(error.code), error.details), EMPTY_BYTES);
     };
@@ -231,7 +231,7 @@ export class Connection {
     });
   }
 
-  /** Whether the member answers at all. A refusal is an answer, too. */
+  /** Whether the member answers at all. A rejection is an answer, too. */
   #answers(): Promise<boolean> {
     const deadline = REAL_CLOCK.now() + HEALTH_ANSWER_MS;
     return new Promise((resolve) => {

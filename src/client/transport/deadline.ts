@@ -19,7 +19,7 @@ export interface WaitOptions {
 
 export const WAIT: Names<WaitOptions> = { timeoutMs: true, signal: true };
 
-export class Patience {
+export class Deadline {
   readonly #controller = new AbortController();
   readonly #followed: { readonly signal: AbortSignal; readonly abort: () => void }[] = [];
   readonly #timer: Timer | undefined;

@@ -11,7 +11,7 @@ import type { Clock, Timer } from '../../base/index.ts';
 
 export const SILENCE_MS = 2000;
 
-export class Pulse {
+export class HealthProbe {
   readonly #clock: Pick<Clock, 'now' | 'after'>;
   /** Asks for the member's health. Resolves to whether there was any answer. */
   readonly #ask: () => Promise<boolean>;

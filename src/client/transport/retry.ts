@@ -22,13 +22,13 @@ const OF_THIS_MEMBER: ReadonlySet<ClientErrorCode> = new Set(['logFailed', 'notS
 const UNWELL: ReadonlySet<Status> = new Set([Status.unavailable, Status.deadlineExceeded, Status.internal]);
 
 /** Whether another member may accept the request. */
-export function isRefusalOfMember(error: ClientError): boolean {
+export function isMemberRejection(error: ClientError): boolean {
   return OF_THIS_MEMBER.has(error.code);
 }
 
 /** Whether the next calls should go to another endpoint. */
 export function isReasonToLeave(error: ClientError): boolean {
-  return UNWELL.has(error.status) || isRefusalOfMember(error);
+  return UNWELL.has(error.status) || isMemberRejection(error);
 }
 
 export function mayRetry(error: ClientError, retry: Retry): boolean {
@@ -36,7 +36,7 @@ export function mayRetry(error: ClientError, retry: Retry): boolean {
     case 'never':
       return false;
     case 'unsent':
-      return error.unsent || error.code === 'noLeader' || isRefusalOfMember(error);
+      return error.unsent || error.code === 'noLeader' || isMemberRejection(error);
     case 'safe':
       return error.unsent || (isReasonToLeave(error) && error.status !== Status.internal);
     default:

@@ -14,9 +14,9 @@ import { checkNames, checkSignal, type Names } from '../options.ts';
 import { REAL_CLOCK } from '../real-clock.ts';
 import { type Credentials, isStaleToken, NO_TOKEN, SignIn } from './authenticator.ts';
 import { Connection, type RawStream, type StreamListeners, type UnaryOptions } from './connection.ts';
-import { Patience, unlessAborted } from './deadline.ts';
+import { Deadline, unlessAborted } from './deadline.ts';
 import { type ClientTls, endpointsOf } from './endpoint.ts';
-import { isReasonToLeave, isRefusalOfMember, mayRetry, type Retry, retryWaitMs } from './retry.ts';
+import { isMemberRejection, isReasonToLeave, mayRetry, type Retry, retryWaitMs } from './retry.ts';
 
 /** Options of all calls. */
 export interface CallOptions {
@@ -114,7 +114,7 @@ export class Transport {
   ): Promise<Bytes> {
     const { signal, token, deadline } = options;
     const hasOthers = this.endpoints.length > 1;
-    let refusals = 0;
+    let rejections = 0;
     let earlier: ClientError | undefined;
     for (let attempt = 1; ; attempt++) {
       signal?.throwIfAborted();
@@ -126,9 +126,9 @@ export class Transport {
       } catch (error) {
         if (!(error instanceof ClientError) || this.#closed) throw error;
         if (isReasonToLeave(error)) this.failed(connection.endpoint);
-        if (isRefusalOfMember(error)) refusals++;
+        if (isMemberRejection(error)) rejections++;
         const waitMs = retryWaitMs(attempt);
-        if (refusals >= this.endpoints.length || !mayRetry(error, retry)) throw error;
+        if (rejections >= this.endpoints.length || !mayRetry(error, retry)) throw error;
         // An attempt that was cut short before it was sent does not know what is wrong. The one before it does.
         if (REAL_CLOCK.now() + waitMs >= deadline) throw error.unsent ? (earlier ?? error) : error;
         earlier = error;
@@ -153,7 +153,7 @@ export class Transport {
     return this.#signIn !== undefined;
   }
 
-  /** Gets another token, after a stream was refused for its old one. */
+  /** Gets another token, after a stream was rejected for its old one. */
   async renewToken(): Promise<void> {
     const signIn = this.#signIn;
     if (signIn !== undefined) signIn.refused(await signIn.token());
@@ -192,7 +192,7 @@ async function tokenInTime(signIn: SignIn, { signal, deadlineMs }: CallOptions, 
   signal?.throwIfAborted();
   // The login has the client's deadline itself, and its error says more.
   const timeoutMs = deadlineMs === undefined ? undefined : Math.max(1, Math.ceil(deadline - REAL_CLOCK.now()));
-  const patience = new Patience('No login', { signal, timeoutMs });
+  const patience = new Deadline('No login', { signal, timeoutMs });
   try {
     return await unlessAborted(signIn.token(), patience.signal);
   } finally {

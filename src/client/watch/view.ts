@@ -146,7 +146,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
   }
 
   /**
-   * The error that keeps the view from being current, if a server refuses the range. An example is a permission that
+   * The error that keeps the view from being current, if a server rejects the range. An example is a permission that
    * was revoked.
    */
   get failure(): Error | undefined {
@@ -229,7 +229,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     this.#arrive(revision);
   }
 
-  /** Watches until the view or the client is closed. Calls `onWatch` when the server has the watch, or refuses it. */
+  /** Watches until the view or the client is closed. Calls `onWatch` when the server has the watch, or rejects it. */
   async #follow(onWatch: () => void): Promise<void> {
     for (let attempt = 1; !this.#stream.isClosed; attempt++) {
       try {

@@ -56,7 +56,7 @@ const METHOD = '/etcdserverpb.Watch/Watch';
 const BUFFER_BYTES_MAX_DEFAULT = 1024 * 1024;
 /** Requests without an answer. Further watches wait: grpc-js takes longer for each message, the more there are. */
 const CREATING_MAX = 256;
-/** The watch_id of an answer to all watches of the stream, or to a request that was refused. */
+/** The watch_id of an answer to all watches of the stream, or to a request that was rejected. */
 const EVERY_WATCH = -1;
 
 /** Statuses after which another attempt would fail, too. */
@@ -68,7 +68,7 @@ const FATAL: ReadonlySet<Status> = new Set([
   Status.failedPrecondition,
 ]);
 
-/** The reasons with which a server refuses a watch because of its token. */
+/** The reasons with which a server rejects a watch because of its token. */
 const STALE_TOKEN = /(?:invalid auth token|revision of auth store is old|user name is empty)$/;
 
 interface Connected {
@@ -248,7 +248,7 @@ export class WatchStream implements WatchHost {
   }
 
   /** Opens another stream for all watches, because the server does not accept the token of this one. */
-  #beginAnew(connected: Connected): void {
+  #restart(connected: Connected): void {
     this.#connected = undefined;
     connected.raw.cancel();
     this.#attempt++;
@@ -297,7 +297,7 @@ export class WatchStream implements WatchHost {
     const id = numberOf(response.watch_id);
     const revision = numberOf(response.header?.revision);
     if (response.canceled && this.#transport.signsIn && STALE_TOKEN.test(response.cancel_reason)) {
-      this.#beginAnew(connected);
+      this.#restart(connected);
       return;
     }
     this.#attempt = 0;

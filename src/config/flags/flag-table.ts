@@ -1,13 +1,13 @@
 /**
  * Every flag of the server: those of etcd 3.7, so that anything that starts etcd can start this, and older ones
- * (legacy-flags.ts). A flag's variable is ETCD_ and its name in upper snake case; its key in a configuration file is its
- * name.
+ * (legacy-flags.ts). A flag's variable is ETCD_ and its name in upper snake case; its key in a configuration file is
+ * its name.
  *
  * No flag is silently ignored. `use` says what it does:
  *
  *     used      it means the same as in etcd
  *     idle      it has no effect, and nobody is worse off: if it is not set to its default, a warning gives the reason
- *     refused   it asks for something that does not exist here and that matters: only its default is accepted
+ *     rejected   it asks for something that does not exist here and that matters: only its default is accepted
  */
 
 import { closest } from '../../base/index.ts';
@@ -46,7 +46,7 @@ const MEMBER: readonly Flag[] = [
       'quota-backend-bytes',
       'integer',
       '0',
-      'Size of the store at which writes are refused; 0: 2 GiB, -1: no limit.',
+      'Size of the store at which writes are rejected; 0: 2 GiB, -1: no limit.',
     ),
   ),
   writtenAs(
@@ -55,7 +55,7 @@ const MEMBER: readonly Flag[] = [
       'quota-memory-bytes',
       'integer',
       '0',
-      'Memory of keys at which writes are refused; 0: what fits, -1: no limit.',
+      'Memory of keys at which writes are rejected; 0: what fits, -1: no limit.',
     ),
   ),
   idle('backend-bbolt-freelist-type', 'string', 'map', 'Free list of the store.', 'the store has none'),

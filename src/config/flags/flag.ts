@@ -14,7 +14,7 @@ export interface Flag {
   readonly help: string;
   /** See flag-table.ts. */
   readonly use: 'used' | 'idle' | 'refused';
-  /** Why it is idle or refused. */
+  /** Why it is idle or rejected. */
   readonly reason?: string;
   /** The accepted values, if they are limited. */
   readonly choices?: readonly string[];

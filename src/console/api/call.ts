@@ -84,7 +84,7 @@ function errorOf(response: Response, text: string): CallError {
   return error;
 }
 
-/** Whether a refusal says that the call had no token, or one that is of no use any more. */
+/** Whether a rejection says that the call had no token, or one that is of no use any more. */
 export function wantsNewToken(reason: string): boolean {
   // A change of users or roles outdates a JWT for good. With a simple token only the call under way fails.
   if (reason.endsWith('revision of auth store is old')) return token.split('.').length === 3;

@@ -14,7 +14,7 @@ interface Parts extends StoreParts {
 export class AppliedState extends ReplaceableStore<Parts> {
   /**
    * Reads every lease, and has the store restored: by default from every record, each of which is checked. Rejects with
-   * StoreDamagedError, BackendDamagedError, or as `restore` does.
+   * StoreCorruptError, BackendCorruptError, or as `restore` does.
    */
   static async load(
     backend: DurableBackend,

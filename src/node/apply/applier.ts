@@ -2,7 +2,7 @@
  * Applies committed entries: in order, each one once, synchronously, in slices.
  *
  *     committed entries -> [ machine.apply -> watchable.collect ] for a slice of them
- *                       -> watchable.tellCollected
+ *                       -> watchable.notifyCollected
  *                       -> backend.commit: their writes and the applied index, in one batch
  *                       -> the proposals that waited for them, the reads that waited for the index
  *
@@ -24,7 +24,7 @@ import type { Pace, WatchableStore } from '../../watch/index.ts';
 import type { CompactionResult, Outcome } from '../member.ts';
 import type { Asked, Proposer } from '../propose/proposer.ts';
 import { IndexWaiters } from '../read/index-waiters.ts';
-import { nextTurn, SLICE_MS } from '../turn.ts';
+import { nextTick, SLICE_MS } from '../turn.ts';
 import type { AppliedState } from './applied-state.ts';
 import { machineRequest } from './machine-request.ts';
 
@@ -34,7 +34,7 @@ const SLICE_ENTRIES_MAX = 256;
 export interface ApplierOptions {
   readonly clock: Clock;
   readonly state: AppliedState;
-  readonly watchers: Pick<WatchableStore, 'collect' | 'tellCollected' | 'onceTold'>;
+  readonly watchers: Pick<WatchableStore, 'collect' | 'notifyCollected' | 'afterNotified'>;
   readonly pace: Pick<Pace, 'shouldWait' | 'onceSent'>;
   /** May have decoded an entry's request already, and receives its outcome. */
   readonly proposals: Pick<Proposer, 'own' | 'settle'>;
@@ -78,7 +78,7 @@ export class Applier {
   /** The long entry has begun: the backend's open batch holds a part of it. */
   #isMidEntry = false;
   /** Whether all watchers have been told of the last entry. */
-  #allTold = true;
+  #allNotified = true;
   /** When the slice's latest entry was applied. The clock is read once for each entry. */
   #now = 0;
   /** Called when the state is replaced. */
@@ -146,9 +146,9 @@ export class Applier {
       while (this.#queue.length > 0 && !this.#isOver) {
         if (this.#options.failpoints !== undefined) await this.#passMoment(this.#options.failpoints);
         this.#applySlice();
-        if (!this.#allTold) await this.#untilAllTold();
+        if (!this.#allNotified) await this.#untilAllNotified();
         if (this.#long !== undefined && !this.#isOver) await this.#applyLong(this.#long);
-        if (!this.#allTold) await this.#untilAllTold();
+        if (!this.#allNotified) await this.#untilAllNotified();
         if (this.#isOver) break;
         const pause = this.#pause();
         if (pause !== undefined) await pause;
@@ -168,7 +168,7 @@ export class Applier {
     if (pressure !== undefined) return this.#unlessReplaced(pressure);
     const committed = this.#index + this.#queue.length;
     if (pace.shouldWait(this.#index, committed)) return new Promise((sent) => pace.onceSent(sent));
-    return this.#queue.length > 0 ? nextTurn(clock) : undefined;
+    return this.#queue.length > 0 ? nextTick(clock) : undefined;
   }
 
   /**
@@ -187,9 +187,9 @@ export class Applier {
     await failpoints.reach(isChange ? 'beforeApplyOneConfChange' : 'beforeApplyOneEntryNormal');
   }
 
-  async #untilAllTold(): Promise<void> {
-    await new Promise<void>((told) => this.#options.watchers.onceTold(told));
-    this.#allTold = true;
+  async #untilAllNotified(): Promise<void> {
+    await new Promise<void>((told) => this.#options.watchers.afterNotified(told));
+    this.#allNotified = true;
   }
 
   /** Applies entries until the slice's time is up, or until one must be applied in steps. */
@@ -200,7 +200,7 @@ export class Applier {
     const outcomes: Told[] = [];
     let count = 0;
     for (const entry of this.#queue) {
-      if (!this.#allTold) break;
+      if (!this.#allNotified) break;
       if (count > 0 && (count === this.#sliceEntriesMax || this.#now >= until)) break;
       const request = this.#requestOf(entry);
       // A compaction takes previous pairs away, so watchers are told of the entries before it first.
@@ -227,7 +227,7 @@ export class Applier {
     const steps = state.machine.applySteps(request.asked, request.by, entry.index);
     let step = steps.next();
     while (step.done !== true) {
-      await nextTurn(clock);
+      await nextTick(clock);
       if (this.#long !== long || this.#isOver) return;
       step = steps.next();
     }
@@ -238,7 +238,7 @@ export class Applier {
 
   /** Removes `count` entries from the queue and reports their outcomes. */
   #end(count: number, outcomes: readonly Told[]): void {
-    this.#allTold &&= this.#options.watchers.tellCollected();
+    this.#allNotified &&= this.#options.watchers.notifyCollected();
     this.#queue = count === this.#queue.length ? [] : this.#queue.slice(count);
     this.commit();
     for (const { id, outcome } of outcomes) this.#options.proposals.settle(id, outcome);
@@ -274,7 +274,7 @@ export class Applier {
     this.#index = entry.index;
     this.#term = entry.term;
     if (applied.ok && applied.events.length > 0) {
-      this.#allTold = this.#options.watchers.collect(this.#options.state.store.currentRevision, applied.events);
+      this.#allNotified = this.#options.watchers.collect(this.#options.state.store.currentRevision, applied.events);
     }
     const begun = this.#now;
     this.#now = this.#options.clock.now();

@@ -60,7 +60,7 @@ export class ReplaceableStore<P extends StoreParts = StoreParts> implements Hist
   }
 }
 
-/** Builds the index of an empty store from all records. Rejects with StoreDamagedError or BackendDamagedError. */
+/** Builds the index of an empty store from all records. Rejects with StoreCorruptError or BackendCorruptError. */
 export async function restoreAll({ store, backend }: StoreParts, clock: Clock): Promise<void> {
   const slices = new Slices(clock);
   const take: TakeRecord = (main, sub, tombstone, bytes, from, to) =>

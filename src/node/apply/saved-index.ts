@@ -10,9 +10,9 @@
  * the store's note of the index in the same batch. Otherwise a start could bring the deleted keys back.
  *
  * A start, or the receiver of a snapshot, reads the saved index and the records that came after it. The result must
- * have the totals that are in every batch of the store. If the index is missing, damaged, or of another store, it is
+ * have the totals that are in every batch of the store. If the index is missing, corrupt, or of another store, it is
  * built from all records. With a saved index, the other records are checked while the member serves (record-check.ts).
- * If one is damaged, the saved index is removed, so that the next start finds the damage, too, and says what to do.
+ * If one is corrupt, the saved index is removed, so that the next start finds the damage, too, and says what to do.
  */
 
 import { type Bytes, bytesOf, type Clock, EMPTY_BYTES, keyOf, type Logger } from '../../base/index.ts';
@@ -82,7 +82,7 @@ export class SavedIndex {
     return this.#isTaken;
   }
 
-  /** The state of the store. Rejects with StoreDamagedError, BackendDamagedError. */
+  /** The state of the store. Rejects with StoreCorruptError, BackendCorruptError. */
   async load(): Promise<AppliedState> {
     const { clock, directory, logger } = this.#options;
     const { backend } = directory;
@@ -173,9 +173,9 @@ export class SavedIndex {
     this.#check?.stop();
     await this.#saving;
     const indexFile = this.#indexFile;
-    const isDamaged = this.#check?.hasFoundDamage === true;
-    if (!isDamaged && this.#hasChanged(state, 0, CHANGED_PART_AT_STOP)) await this.#save(state);
-    await (isDamaged ? indexFile.remove() : indexFile.close()).catch(() => undefined);
+    const isCorrupt = this.#check?.hasFoundCorruption === true;
+    if (!isCorrupt && this.#hasChanged(state, 0, CHANGED_PART_AT_STOP)) await this.#save(state);
+    await (isCorrupt ? indexFile.remove() : indexFile.close()).catch(() => undefined);
   }
 
   #hasChanged({ backend, store }: AppliedState, min: number, part: number): boolean {

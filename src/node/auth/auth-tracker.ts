@@ -8,7 +8,7 @@ import type { Clock } from '../../base/index.ts';
 import type { MachineRequest } from '../../machine/index.ts';
 import { SimpleTokens } from './simple-tokens.ts';
 
-export class Identification {
+export class AuthTracker {
   readonly tokens: SimpleTokens;
   readonly #auth: () => AuthStore;
   /** Whether auth was enabled when the listeners were last called. */
@@ -26,7 +26,7 @@ export class Identification {
     this.#listeners.add(listener);
   }
 
-  /** The entry at this index was applied and not refused. */
+  /** The entry at this index was applied and not rejected. */
   applied(request: MachineRequest, index: number): void {
     const { kind } = request;
     if (kind === 'authenticate') this.tokens.assign(`${request.token}.${index}`, request.name);

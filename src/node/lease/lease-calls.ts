@@ -7,13 +7,13 @@
 import type { Author } from '../../auth/index.ts';
 import { type Clock, type KeysInOrder, type Logger, type Prng, RequestError } from '../../base/index.ts';
 import {
-  decodePeerAnswer,
+  decodePeerResponse,
   encodeLeaseGrant,
   encodeLeaseRevoke,
-  encodePeerQuestion,
-  type LeaseQuestion,
+  encodePeerRequest,
   type LeaseTime,
-  type PeerAnswer,
+  type PeerLeaseRequest,
+  type PeerResponse,
   raftId,
 } from '../../codec/index.ts';
 import { LEASE_TTL_SECONDS_MAX, type Leases, NO_LEASE } from '../../lease/index.ts';
@@ -142,7 +142,7 @@ export class LeaseCalls implements LeaseAccess {
   }
 
   /** Asks the current leader until one answers. */
-  async #answered(question: LeaseQuestion): Promise<PeerAnswer> {
+  async #answered(question: PeerLeaseRequest): Promise<PeerResponse> {
     const { clock, keeper, log, timeoutMs } = this.#options;
     const deadline = clock.now() + timeoutMs;
     for (;;) {
@@ -155,11 +155,11 @@ export class LeaseCalls implements LeaseAccess {
   }
 
   /** Undefined if there is no leader, or if it has not answered. */
-  async #askLeader(question: LeaseQuestion): Promise<PeerAnswer | undefined> {
+  async #askLeader(question: PeerLeaseRequest): Promise<PeerResponse | undefined> {
     const { log, logger, transport } = this.#options;
     if (log.leader === 0n) return undefined;
     try {
-      return decodePeerAnswer(await transport.ask(raftId(log.leader), encodePeerQuestion(question)));
+      return decodePeerResponse(await transport.ask(raftId(log.leader), encodePeerRequest(question)));
     } catch (error) {
       logger.debug('the leader has not answered a question for a lease', { error });
       return undefined;

@@ -13,7 +13,12 @@
  */
 
 import { type Clock, type Failpoints, type Logger, RequestError, type Timer } from '../../base/index.ts';
-import { encodeLeaseCheckpoint, encodeLeaseRevoke, type LeaseQuestion, type PeerAnswer } from '../../codec/index.ts';
+import {
+  encodeLeaseCheckpoint,
+  encodeLeaseRevoke,
+  type PeerLeaseRequest,
+  type PeerResponse,
+} from '../../codec/index.ts';
 import {
   CHECKPOINT_LEASES_MAX,
   type Checkpoint,
@@ -117,7 +122,7 @@ export class LeaseKeeper {
   // ---- Questions of this member and of others ----
 
   /** Answers another member. */
-  async answer(question: LeaseQuestion): Promise<PeerAnswer> {
+  async answer(question: PeerLeaseRequest): Promise<PeerResponse> {
     if (question.kind === 'renewLeases') await this.#options.failpoints?.reach('beforeServeHTTPLeaseRenew');
     else await this.#options.failpoints?.reach('beforeLookupWhenForwardLeaseTimeToLive');
     return (await this.answerHere(question)) ?? { kind: 'refused' };
@@ -132,7 +137,7 @@ export class LeaseKeeper {
   }
 
   /** Undefined if this member is not the primary, or could not confirm that it is. */
-  async answerHere(question: LeaseQuestion): Promise<PeerAnswer | undefined> {
+  async answerHere(question: PeerLeaseRequest): Promise<PeerResponse | undefined> {
     try {
       if (question.kind === 'leaseTime') return await this.#timeHere(question.id, question.withKeys);
       return await this.#renewHere(question.ids);
@@ -142,7 +147,7 @@ export class LeaseKeeper {
     }
   }
 
-  async #timeHere(id: bigint, withKeys: boolean): Promise<PeerAnswer | undefined> {
+  async #timeHere(id: bigint, withKeys: boolean): Promise<PeerResponse | undefined> {
     const { clock, leases, reader } = this.#options;
     await reader.readIndex();
     await this.#options.failpoints?.reach('beforeLookupWhenLeaseTimeToLive');
@@ -167,7 +172,7 @@ export class LeaseKeeper {
    * had come right after the answer. An expired lease is not renewed once this member has proposed to revoke it
    * (Lessor).
    */
-  async #renewHere(ids: readonly bigint[]): Promise<PeerAnswer | undefined> {
+  async #renewHere(ids: readonly bigint[]): Promise<PeerResponse | undefined> {
     const { clock, log, reader } = this.#options;
     await log.readIndex();
     await this.#options.failpoints?.reach('beforeCheckpointInLeaseRenew');
@@ -274,8 +279,8 @@ export class LeaseKeeper {
       else retry(false);
     } catch (error) {
       this.#options.logger.debug('could not revoke a lease at its end', { id, error });
-      const isRefused = error instanceof RequestError && error.definite;
-      retry(!isRefused);
+      const isRejected = error instanceof RequestError && error.definite;
+      retry(!isRejected);
     } finally {
       this.#expiriesPending--;
     }

@@ -30,7 +30,7 @@ import { type Wal, WalWriteError } from '../../storage/index.ts';
 import { ProposalQueue } from '../propose/proposal-queue.ts';
 import { ReadQueue } from '../read/read-queue.ts';
 import type { LogOwner, Proposed, ReplicatedLog } from './log.ts';
-import { ResendPauses } from './snapshot-backoff.ts';
+import { SnapshotBackoff } from './snapshot-backoff.ts';
 
 export interface RaftLogOptions {
   readonly clock: Clock;
@@ -68,13 +68,13 @@ export class RaftLog implements ReplicatedLog {
   #leaderName: string | undefined;
   #leader = 0n;
   #turnEndAsked = false;
-  /** A read was refused. None is asked for until the next tick, or until leadership changes. */
-  #isReadRefused = false;
+  /** A read was rejected. None is asked for until the next tick, or until leadership changes. */
+  #isReadRejected = false;
   #isPumping = false;
   #closed = false;
   /** The last entries of the snapshots that are being sent. */
   readonly #sending: number[] = [];
-  readonly #pauses: ResendPauses;
+  readonly #pauses: SnapshotBackoff;
   /** Members that got a snapshot and are catching up: how many entries each lacked at the last release. */
   readonly #lacking = new Map<string, number>();
   /** Set while a snapshot replaces the state and the log. */
@@ -96,7 +96,7 @@ export class RaftLog implements ReplicatedLog {
       wake: () => this.#askForTurnEnd(),
     });
     this.#reads = new ReadQueue(options.clock, options.leaderlessMs, () => this.#raft.readIndex());
-    this.#pauses = new ResendPauses(options.clock);
+    this.#pauses = new SnapshotBackoff(options.clock);
     this.#tickLater();
     this.#askForTurnEnd();
   }
@@ -201,7 +201,7 @@ export class RaftLog implements ReplicatedLog {
   }
 
   /**
-   * Takes the message of a snapshot whose state has arrived. Resolves when Raft has refused it, or when it is
+   * Takes the message of a snapshot whose state has arrived. Resolves when Raft has rejected it, or when it is
    * installed.
    */
   async receiveSnapshot(message: MessageOf<'installSnapshot'>): Promise<void> {
@@ -336,7 +336,7 @@ export class RaftLog implements ReplicatedLog {
       this.#guarded(() => {
         this.#countTicks();
         this.#proposals.handOver();
-        if (!this.#isReadRefused) this.#reads.putQuestion();
+        if (!this.#isReadRejected) this.#reads.putQuestion();
         this.#pump();
       });
     });
@@ -365,14 +365,14 @@ export class RaftLog implements ReplicatedLog {
       this.#isPumping = false;
     }
     if (this.#uncounted > 0 && (this.#isAwaited || this.#raft.idleTicks === 0)) this.#tickSooner();
-    if (this.#commitTimer === undefined && this.#raft.owesCommit) this.#tellCommitLater(this.#raft.commit);
+    if (this.#commitTimer === undefined && this.#raft.owesCommit) this.#sendCommitLater(this.#raft.commit);
   }
 
-  #tellCommitLater(index: number): void {
+  #sendCommitLater(index: number): void {
     this.#commitTimer = this.#options.clock.after(COMMIT_WAIT_MS, () => {
       this.#commitTimer = undefined;
       this.#guarded(() => {
-        this.#raft.tellCommit(index);
+        this.#raft.sendCommit(index);
         this.#pump();
       });
     });
@@ -398,12 +398,12 @@ export class RaftLog implements ReplicatedLog {
 
   #answerReads(reads: Ready['reads']): void {
     for (const read of reads) this.#reads.answered(read);
-    if (reads.some(({ index }) => index === undefined)) this.#isReadRefused = true;
+    if (reads.some(({ index }) => index === undefined)) this.#isReadRejected = true;
   }
 
   #resumeReads(): void {
-    if (!this.#isReadRefused) return;
-    this.#isReadRefused = false;
+    if (!this.#isReadRejected) return;
+    this.#isReadRejected = false;
     this.#askForTurnEnd();
   }
 
@@ -412,7 +412,7 @@ export class RaftLog implements ReplicatedLog {
     failpoints?.hit(this.isLeader ? 'raftBeforeLeaderSend' : 'raftBeforeFollowerSend');
     const framed: Message[] = [];
     for (const message of messages) {
-      if (message.kind === 'appendEntriesAccepted') message.patient = !owner.awaitsCommits;
+      if (message.kind === 'appendEntriesAccepted') message.lazyCommit = !owner.awaitsCommits;
       if (message.kind === 'installSnapshot') void this.#sendSnapshot(message);
       else if (!this.#isDropped(message)) framed.push(message);
     }

@@ -10,7 +10,7 @@ export const RESEND_MS_MIN = 500;
 /** When there is room on the disk again, the member waits for at most this long. */
 export const RESEND_MS_MAX = 30_000;
 
-export class ResendPauses {
+export class SnapshotBackoff {
   readonly #clock: Clock;
   /** How long the last pause was. */
   readonly #lengthsMs = new Map<string, number>();

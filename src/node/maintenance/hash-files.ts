@@ -1,18 +1,18 @@
 /** Hashes the records in a copy of LevelDB's files: here, or in a thread of its own (threaded-hash.ts). */
 
-import { RecordsHash, type SomePlaces } from '../../mvcc/index.ts';
+import { type PositionBatch, RecordsHash } from '../../mvcc/index.ts';
 import {
   crcOfRows,
   mainOfRow,
   openStateFiles,
-  type StatePlace,
+  type StatePosition,
   type TakeEtcdRows,
   type TakeRecord,
   takeEachRow,
 } from '../../storage/index.ts';
 
 export interface FilesToHash {
-  readonly place: StatePlace;
+  readonly place: StatePosition;
   readonly revision: number;
   readonly compactRevision: number;
 }
@@ -23,7 +23,7 @@ export interface FilesToHash {
  */
 export async function hashFiles(
   { place, revision, compactRevision }: FilesToHash,
-  kept: readonly SomePlaces[],
+  kept: readonly PositionBatch[],
   pause: () => Promise<void> | undefined,
 ): Promise<number> {
   const hash = new RecordsHash(revision, compactRevision);

@@ -5,7 +5,7 @@
 
 import type { Clock, Logger, Timer } from '../../base/index.ts';
 import {
-  BackendDamagedError,
+  BackendCorruptError,
   type DurableBackend,
   FILES_RECORDS_MIN,
   openStateFiles,
@@ -33,20 +33,20 @@ export class RecordCheck {
   /** The store that is checked, or will be. */
   #backend: CheckedBackend | undefined;
   #timer: Timer | undefined;
-  #hasFoundDamage = false;
+  #hasFoundCorruption = false;
 
   constructor(options: RecordCheckOptions) {
     this.#options = options;
   }
 
-  get hasFoundDamage(): boolean {
-    return this.#hasFoundDamage;
+  get hasFoundCorruption(): boolean {
+    return this.#hasFoundCorruption;
   }
 
   /** Checks this store from now on, and no other. Undefined: its records have all been checked. */
   begin(backend: CheckedBackend | undefined): void {
     this.stop();
-    this.#hasFoundDamage = false;
+    this.#hasFoundCorruption = false;
     if (backend === undefined) return;
     this.#backend = backend;
     this.#timer = this.#options.clock.after(BEGINS_AFTER_MS, () => void this.#run(backend));
@@ -74,8 +74,8 @@ export class RecordCheck {
       }
     } catch (error) {
       if (this.#backend !== backend) return;
-      this.#hasFoundDamage = error instanceof BackendDamagedError;
-      if (this.#hasFoundDamage) damaged(error as Error);
+      this.#hasFoundCorruption = error instanceof BackendCorruptError;
+      if (this.#hasFoundCorruption) damaged(error as Error);
       else logger.warn('could not check the records of the store', { error });
     }
   }

@@ -10,10 +10,10 @@
 
 import { type Bytes, type Clock, type Logger, RequestError, type Timer } from '../../base/index.ts';
 import {
-  decodePeerAnswer,
+  decodePeerResponse,
   encodeAlarm,
-  encodePeerAnswer,
-  encodePeerQuestion,
+  encodePeerRequest,
+  encodePeerResponse,
   raftId,
   type StoreHash,
 } from '../../codec/index.ts';
@@ -67,7 +67,7 @@ export class StoreComparison {
 
   /** Answers another member's question for this store's hash. */
   answer(revision: number): Bytes {
-    return encodePeerAnswer({ kind: 'hash', hash: this.#own.at(revision) });
+    return encodePeerResponse({ kind: 'hash', hash: this.#own.at(revision) });
   }
 
   /** Resolves to the members that differ, after an alarm for each. */
@@ -103,10 +103,10 @@ export class StoreComparison {
   async #hashOf(id: bigint, revision: number): Promise<StoreHash | undefined> {
     const { clock, node, transport } = this.#options;
     for (let asked = 0; asked < ASKED_TIMES_MAX && node.isLeader; asked++) {
-      const answer = decodePeerAnswer(
+      const answer = decodePeerResponse(
         id === node.memberId
           ? this.answer(revision)
-          : await transport.ask(raftId(id), encodePeerQuestion({ kind: 'hash', revision })).catch(() => REFUSAL),
+          : await transport.ask(raftId(id), encodePeerRequest({ kind: 'hash', revision })).catch(() => REJECTION),
       );
       if (answer.kind !== 'hash') return undefined;
       if (answer.hash !== 'hashing') return answer.hash;
@@ -124,7 +124,7 @@ export class StoreComparison {
   }
 }
 
-const REFUSAL = encodePeerAnswer({ kind: 'refused' });
+const REJECTION = encodePeerResponse({ kind: 'refused' });
 
 /**
  * The members whose hash is not that of the majority. Only hashes after the same compaction as `own` are compared.

@@ -1,15 +1,15 @@
 /** The program of the thread that hashes a store (threaded-hash.ts). */
 
 import { parentPort, workerData } from 'node:worker_threads';
-import type { SomePlaces } from '../../mvcc/index.ts';
+import type { PositionBatch } from '../../mvcc/index.ts';
 import { type FilesToHash, hashFiles } from './hash-files.ts';
 
 if (parentPort === null) throw new Error('this is the program of a thread');
 const port = parentPort;
 /** Places of records that count come after the start, and 'end' after the last. */
-const kept: SomePlaces[] = [];
+const kept: PositionBatch[] = [];
 await new Promise<void>((resolve) => {
-  port.on('message', (message: SomePlaces | 'end') => {
+  port.on('message', (message: PositionBatch | 'end') => {
     if (message === 'end') resolve();
     else kept.push(message);
   });

@@ -12,7 +12,7 @@ import { hashInThread } from './threaded-hash.ts';
 /** Records hashed between two looks at the clock. */
 const STEP_RECORDS = 256;
 /**
- * A smaller store is hashed here. A thread takes 0.4 s of processor time to begin, compilation included. A million
+ * A smaller store is hashed here. A thread takes 0.4 s of CPU time to begin, compilation included. A million
  * small records take less.
  */
 const THREAD_BYTES_MIN = 64 * 1024 * 1024;
@@ -63,7 +63,7 @@ export class StoreHash {
       if (found === undefined) return undefined;
       return { hash: found, compactRevision: counted.compactRevision, hashRevision: counted.revision };
     } catch {
-      // A file system without links, for instance. A damaged record will be found again.
+      // A file system without links, for instance. A corrupt record will be found again.
       return undefined;
     }
   }
@@ -97,7 +97,7 @@ export class StoreHash {
         await slices.next();
       }
     } catch {
-      // The table was closed, to be opened anew after its disk was full; or a record is damaged, and will be found so
+      // The table was closed, to be opened anew after its disk was full; or a record is corrupt, and will be found so
       // again.
     }
   }

@@ -13,7 +13,7 @@ import type { Alarm, ClusterMember, Machine } from '../../machine/index.ts';
 
 type Told = Pick<Machine, 'alarms'> & { readonly membership: Pick<Machine['membership'], 'list'> };
 
-export class ClusterNews {
+export class ClusterEventLog {
   readonly #logger: Logger;
   #members: ReadonlyMap<bigint, ClusterMember>;
   #alarms: ReadonlyMap<string, Alarm>;

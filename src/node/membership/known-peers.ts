@@ -25,7 +25,7 @@ export interface PeersKnownOptions {
   readonly peers: readonly PeerAddress[];
 }
 
-export class PeersKnown {
+export class KnownPeers {
   readonly #transport: PeerTransport;
   readonly #self: bigint;
   readonly #membership: () => Membership;

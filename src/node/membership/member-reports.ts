@@ -8,7 +8,7 @@
  */
 
 import { type Clock, SERVER_VERSION } from '../../base/index.ts';
-import { decodePeerAnswer, encodePeerQuestion, type MemberReport, raftId } from '../../codec/index.ts';
+import { decodePeerResponse, encodePeerRequest, type MemberReport, raftId } from '../../codec/index.ts';
 import type { PeerTransport } from '../../peer/index.ts';
 import type { Node } from '../node.ts';
 
@@ -70,8 +70,8 @@ export class MemberReports {
   /** Never rejects. */
   #ask(id: bigint): Promise<Reported> {
     const answer = this.#options.transport
-      .ask(raftId(id), encodePeerQuestion({ kind: 'report' }))
-      .then(decodePeerAnswer)
+      .ask(raftId(id), encodePeerRequest({ kind: 'report' }))
+      .then(decodePeerResponse)
       .then((told): Reported => (told.kind === 'report' ? told.report : 'older'))
       .catch((): Reported => 'silent')
       .finally(() => this.#asked.delete(id));

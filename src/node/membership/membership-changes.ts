@@ -1,16 +1,16 @@
 /**
  * Changes of membership that operators ask for, on any member. A change is planned here from the current membership
  * (after a read index, because this member may be behind), then proposed. If another change reaches the leader first,
- * the leader refuses this one, and it is planned again:
+ * the leader rejects this one, and it is planned again:
  *
  *     promote 4     4 is a learner: good -> the leader      outdated -> planned again: there is no 4
  *     remove 4                              removed first
  *
- * A change that could cost the cluster its quorum is refused (--strict-reconfig-check): after it, a majority of the
+ * A change that could cost the cluster its quorum is rejected (--strict-reconfig-check): after it, a majority of the
  * voters must have started and be connected to this member. A new voter counts as away, because it has not started:
  *
  *     5 voters, 1 away    6 need 4, and 4 are there: added
- *     3 voters, 1 away    4 need 3, and 2 are there: refused (remove the one that is away first)
+ *     3 voters, 1 away    4 need 3, and 2 are there: rejected (remove the one that is away first)
  */
 
 import { createHash } from 'node:crypto';
@@ -58,7 +58,7 @@ interface Plan {
   readonly removed: readonly bigint[];
 }
 
-/** Refusals that may pass: another change is under way, or there is no leader. */
+/** Rejections that may pass: another change is under way, or there is no leader. */
 const NOT_YET: ReadonlySet<ErrorCode> = new Set(['unhealthy', 'noLeader']);
 
 export class MembershipChanges {

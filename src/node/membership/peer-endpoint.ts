@@ -11,7 +11,7 @@ import type { NodeIdentity } from '../node-parts.ts';
 import { DataLostError, EMPTY_LOG_INDEX_MAX, type Exclusions, MemberRemovedError } from './exclusion.ts';
 
 /** What the network needs of the member. */
-export interface PeerEnd extends PeerReceiver {
+export interface PeerEndpoint extends PeerReceiver {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   members(): readonly ClusterMember[];
@@ -35,7 +35,7 @@ export interface PeerEndParts {
   readonly transport: () => PeerTransport | undefined;
 }
 
-export function peerEnd(parts: PeerEndParts): PeerEnd {
+export function peerEnd(parts: PeerEndParts): PeerEndpoint {
   const { identity, fatal, metadata, wal, state, exclusions, node, answers, transport } = parts;
   // A snapshot is in the store first, and then in the log: the next start would take it from there (installedAhead).
   const hasEmptyLog = (): boolean => Math.max(wal.lastIndex, state.backend.applied.index) <= EMPTY_LOG_INDEX_MAX;

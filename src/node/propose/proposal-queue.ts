@@ -12,7 +12,7 @@
 import { type Bytes, type Clock, type ErrorCode, RequestError } from '../../base/index.ts';
 import type { ConfigurationChange, ForwardOutcome, MemberId, Raft } from '../../raft/index.ts';
 import type { Proposed } from '../log/log.ts';
-import { ProposalFates } from './proposal-tracker.ts';
+import { ProposalTracker } from './proposal-tracker.ts';
 
 export interface ProposalQueueOptions {
   readonly clock: Clock;
@@ -31,7 +31,7 @@ export interface ProposalQueueOptions {
 const BATCH_ENTRIES_MAX = 512;
 const BATCH_BYTES_MAX = 1024 * 1024;
 
-/** Bytes of all proposals that wait. Further ones are refused. */
+/** Bytes of all proposals that wait. Further ones are rejected. */
 export const WAITING_BYTES_MAX: number = 128 * 1024 * 1024;
 
 class QueuedProposal implements Proposed {
@@ -68,7 +68,7 @@ interface ProposedChange extends Proposed {
 /** The proposer bounds how many proposals there are (PROPOSALS_PENDING_MAX), and this how many bytes wait. */
 export class ProposalQueue {
   readonly #options: ProposalQueueOptions;
-  readonly #fates: ProposalFates<QueuedProposal | ProposedChange>;
+  readonly #tracker: ProposalTracker<QueuedProposal | ProposedChange>;
   /** By their numbers. */
   #waiting: QueuedProposal[] = [];
   #waitingBytes = 0;
@@ -80,7 +80,7 @@ export class ProposalQueue {
 
   constructor(options: ProposalQueueOptions) {
     this.#options = options;
-    this.#fates = new ProposalFates({
+    this.#tracker = new ProposalTracker({
       turnedAway: (proposals) => {
         this.#isTurnedAway = true;
         this.#keep(proposals, 'noLeader');
@@ -101,7 +101,7 @@ export class ProposalQueue {
   }
 
   get isEmpty(): boolean {
-    return this.#waiting.length === 0 && this.#fates.isEmpty;
+    return this.#waiting.length === 0 && this.#tracker.isEmpty;
   }
 
   /**
@@ -124,7 +124,7 @@ export class ProposalQueue {
     if (!this.#hasLeader()) return failed(new RequestError('noLeader'));
     const { raft, wake } = this.#options;
     const { term } = raft;
-    this.#fates.proposed(raft.proposeConfigurationChange(change, data), term, [{ isAwaited: true, failed }]);
+    this.#tracker.proposed(raft.proposeConfigurationChange(change, data), term, [{ isAwaited: true, failed }]);
     wake();
   }
 
@@ -135,7 +135,7 @@ export class ProposalQueue {
     const { raft, wake } = this.#options;
     const batch = this.#takeBatch().filter((one) => this.#isProposable(one));
     const { term } = raft;
-    if (batch.length > 0) this.#fates.proposed(raft.propose(batch.map(({ data }) => data)), term, batch);
+    if (batch.length > 0) this.#tracker.proposed(raft.propose(batch.map(({ data }) => data)), term, batch);
     if (this.#waiting.length > 0) wake();
     return undefined;
   }
@@ -143,7 +143,7 @@ export class ProposalQueue {
   /** Must be called every tick. */
   tick(): void {
     this.#isTurnedAway = false;
-    this.#fates.forget();
+    this.#tracker.forget();
     if (this.#isCrowded) {
       this.#isCrowded = false;
       // Nobody waits for those that have timed out.
@@ -159,7 +159,7 @@ export class ProposalQueue {
 
   /** Takes the leader's answers to forwarded proposals. */
   answered(outcomes: readonly ForwardOutcome[]): void {
-    for (const outcome of outcomes) this.#fates.forwarded(outcome);
+    for (const outcome of outcomes) this.#tracker.forwarded(outcome);
   }
 
   leaderChanged(): void {
@@ -168,7 +168,7 @@ export class ProposalQueue {
 
   /** The entry of this index and term and all before it are applied, and their proposers have their outcomes. */
   applied(index: number, term: number): void {
-    this.#fates.applied(index, term);
+    this.#tracker.applied(index, term);
     if (!this.#isCrowded) return;
     this.#isCrowded = false;
     this.#options.wake();
@@ -176,7 +176,7 @@ export class ProposalQueue {
 
   /** A snapshot has replaced the state by that after an entry of this term. */
   replaced(term: number): void {
-    this.#fates.replaced(term);
+    this.#tracker.replaced(term);
   }
 
   /**

@@ -2,7 +2,7 @@
  * What happened to proposals that were handed to a leader. The applier reports those that were applied. This reports
  * the others.
  *
- *     handed over in term 4 -> refused                                  in no log: proposed again, or an error
+ *     handed over in term 4 -> rejected                                  in no log: proposed again, or an error
  *                           -> applied                                  nothing to do
  *                           -> not applied, but an entry of term 5 is   certainly lost: proposed again
  *                           -> a snapshot replaces entries              may be among them: an indefinite error
@@ -13,10 +13,10 @@
  */
 
 import { type ErrorCode, RequestError } from '../../base/index.ts';
-import type { ForwardOutcome, ProposeResult, Refusal, Ticket } from '../../raft/index.ts';
+import type { ForwardOutcome, ProposeResult, Rejection, RequestId } from '../../raft/index.ts';
 import type { Proposed } from '../log/log.ts';
 
-const CODES: Readonly<Record<Refusal, ErrorCode>> = {
+const CODES: Readonly<Record<Rejection, ErrorCode>> = {
   noLeader: 'noLeader',
   transferring: 'noLeader',
   tooManyUncommitted: 'tooManyRequests',
@@ -40,7 +40,7 @@ interface Batch<P> {
 }
 
 /** Receives the proposals that are in no log and never will be, unless they are proposed again. */
-export interface FatesOptions<P> {
+export interface ProposalTrackerOptions<P> {
   /** There was no leader, or it accepts no proposals at the moment. */
   readonly turnedAway: (proposals: readonly P[]) => void;
   /** Too much is uncommitted already. */
@@ -50,13 +50,13 @@ export interface FatesOptions<P> {
 }
 
 /** The proposer bounds how many there are (PROPOSALS_PENDING_MAX). */
-export class ProposalFates<P extends Proposed> {
+export class ProposalTracker<P extends Proposed> {
   /** In the order they were handed over. */
   #batches: Batch<P>[] = [];
-  readonly #byTicket = new Map<Ticket, Batch<P>>();
-  readonly #options: FatesOptions<P>;
+  readonly #byRequestId = new Map<RequestId, Batch<P>>();
+  readonly #options: ProposalTrackerOptions<P>;
 
-  constructor(options: FatesOptions<P>) {
+  constructor(options: ProposalTrackerOptions<P>) {
     this.#options = options;
   }
 
@@ -69,16 +69,16 @@ export class ProposalFates<P extends Proposed> {
     if (result.kind === 'refused') return this.#refused(result.reason, proposals);
     const batch: Batch<P> = { term, last: undefined, proposals };
     this.#batches.push(batch);
-    if (result.kind === 'forwarded') this.#byTicket.set(result.ticket, batch);
+    if (result.kind === 'forwarded') this.#byRequestId.set(result.requestId, batch);
     else batch.last = result.index + proposals.length - 1;
     return undefined;
   }
 
   /** The leader's answer, or that there will be none. */
-  forwarded({ ticket, answer }: ForwardOutcome): void {
-    const batch = this.#byTicket.get(ticket);
+  forwarded({ requestId, answer }: ForwardOutcome): void {
+    const batch = this.#byRequestId.get(requestId);
     if (batch === undefined) return;
-    this.#byTicket.delete(ticket);
+    this.#byRequestId.delete(requestId);
     if (answer.kind === 'appended') {
       batch.term = answer.term;
       batch.last = answer.index + batch.proposals.length - 1;
@@ -117,7 +117,7 @@ export class ProposalFates<P extends Proposed> {
     this.#batches = this.#batches.filter(({ proposals }) => proposals.some(({ isAwaited }) => isAwaited));
   }
 
-  #refused(reason: Refusal, proposals: readonly P[]): void {
+  #refused(reason: Rejection, proposals: readonly P[]): void {
     const code = CODES[reason];
     if (code === 'noLeader') this.#options.turnedAway(proposals);
     else if (code === 'tooManyRequests') this.#options.crowded(proposals);

@@ -78,7 +78,7 @@ export class Proposer {
   /** By id minus the first id: small numbers are found faster. The oldest proposal comes first and times out first. */
   readonly #pending = new AscendingMap<Pending>();
   #sweep: Timer | undefined;
-  #refusal: ErrorCode | undefined;
+  #rejection: ErrorCode | undefined;
   /** How many proposals have failed. */
   failed = 0;
 
@@ -98,8 +98,8 @@ export class Proposer {
    * be. Throws ProtocolError if the request cannot be decoded: it must not get into the log.
    */
   propose({ kind, request, by = NOBODY, asked = machineRequest(kind, request), caller }: Proposal): Promise<Outcome> {
-    const refusal = this.#refusalNow(kind);
-    if (refusal !== undefined) return Promise.reject(new RequestError(refusal));
+    const rejection = this.#currentRejection(kind);
+    if (rejection !== undefined) return Promise.reject(new RequestError(rejection));
     const number = this.#proposed++;
     const id = this.#firstId + number;
     const data = encodeInternalRequest({ id, kind, request, by });
@@ -122,8 +122,8 @@ export class Proposer {
   }
 
   #track(begin: (id: number, pending: Pending) => void): Promise<Outcome> {
-    const refusal = this.#refusalNow();
-    if (refusal !== undefined) return Promise.reject(new RequestError(refusal));
+    const rejection = this.#currentRejection();
+    if (rejection !== undefined) return Promise.reject(new RequestError(rejection));
     const number = this.#proposed++;
     return new Promise<Outcome>((resolve, reject) => {
       begin(this.#firstId + number, this.#add(number, { deadline: this.#deadline(), resolve, reject }));
@@ -157,17 +157,17 @@ export class Proposer {
     return this.#pending.get(number) !== undefined;
   }
 
-  /** Whether a disk is full. If so, new proposals are refused; pending ones still fit. */
+  /** Whether a disk is full. If so, new proposals are rejected; pending ones still fit. */
   shortOfSpace = false;
   /** Whether the store can be compacted all the same. That takes little of the log, and may make room. */
   canCompact = false;
 
-  /** Refuses all new proposals. Pending ones go on. */
+  /** Rejects all new proposals. Pending ones go on. */
   refuse(code: ErrorCode): void {
-    this.#refusal ??= code;
+    this.#rejection ??= code;
   }
 
-  /** Refuses new proposals and gives up pending ones. What is in a log may still be applied. */
+  /** Rejects new proposals and gives up pending ones. What is in a log may still be applied. */
   stop(): void {
     this.refuse('stopped');
     this.#sweep?.cancel();
@@ -175,8 +175,8 @@ export class Proposer {
     for (const pending of this.#pending.values()) this.fail(pending, new RequestError('stopped'));
   }
 
-  #refusalNow(kind?: Proposal['kind']): ErrorCode | undefined {
-    if (this.#refusal !== undefined) return this.#refusal;
+  #currentRejection(kind?: Proposal['kind']): ErrorCode | undefined {
+    if (this.#rejection !== undefined) return this.#rejection;
     if (this.shortOfSpace && !(this.canCompact && kind === 'compaction')) return 'logFailed';
     return this.#pending.size >= PROPOSALS_PENDING_MAX ? 'tooManyRequests' : undefined;
   }

@@ -17,7 +17,7 @@ export interface FullLeaderOptions {
   readonly handOver: () => Promise<void>;
 }
 
-export class FullLeader {
+export class DiskFullTransfer {
   readonly #options: FullLeaderOptions;
   #restsUntil = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;

@@ -3,7 +3,7 @@
  * as it exists. Without a limit all members would run out of memory together, and again at each start.
  *
  *     used < limit       writes go on
- *     used >= limit      this member raises the NOSPACE alarm, as for a full store on disk, and all members refuse
+ *     used >= limit      this member raises the NOSPACE alarm, as for a full store on disk, and all members reject
  *                        writes that would add data
  *
  * Each member measures its own memory, and limits may differ. So no member decides about an entry by its own

@@ -1,5 +1,5 @@
 /**
- * The NOSPACE alarm, as a member raises it for itself. It goes through the log, so every member refuses the same
+ * The NOSPACE alarm, as a member raises it for itself. It goes through the log, so every member rejects the same
  * entries from then on. It stays until an operator disarms it.
  */
 

@@ -3,10 +3,10 @@
  *
  *     fits                                      -> proposed
  *     would fit without deleted records         -> proposed, while the store is defragmented
- *     does not fit                              -> refused; the NOSPACE alarm is raised
+ *     does not fit                              -> rejected; the NOSPACE alarm is raised
  *
  * Each member measures its own files, and no two have the same size. So the size does not decide whether an entry is
- * applied; the alarm does. It comes from the log, so every member refuses the same entries. It stays until an operator
+ * applied; the alarm does. It comes from the log, so every member rejects the same entries. It stays until an operator
  * disarms it.
  */
 
@@ -66,7 +66,7 @@ export class Quota {
     if (left > CERTAIN_FACTOR * (proposal.request.length + CERTAIN_BYTES)) return false;
     const cost = costOf(proposal);
     if (cost === 0 || cost < left) return false;
-    // The alarm is on: the entry would be refused anyway.
+    // The alarm is on: the entry would be rejected anyway.
     if (this.#alarm.isOn) return true;
     if (this.#makesRoom(cost, left)) return false;
     this.#alarm.raise('the store has outgrown its quota', {

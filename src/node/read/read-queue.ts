@@ -1,10 +1,10 @@
 /**
- * Reads that wait for a read index from Raft (thesis 6.4). All reads of one turn share one question. If it is refused,
+ * Reads that wait for a read index from Raft (thesis 6.4). All reads of one turn share one question. If it is rejected,
  * because there is no leader or leadership was lost, it is asked again until the deadline.
  */
 
 import { type Clock, RequestError } from '../../base/index.ts';
-import type { ReadOutcome, Ticket } from '../../raft/index.ts';
+import type { ReadOutcome, RequestId } from '../../raft/index.ts';
 
 interface PendingRead {
   readonly deadline: number;
@@ -12,23 +12,23 @@ interface PendingRead {
   readonly reject: (error: Error) => void;
 }
 
-/** Reads that may wait at a time. More are refused. */
+/** Reads that may wait at a time. More are rejected. */
 const READS_WAITING_MAX = 65_536;
 
 export class ReadQueue {
   readonly #clock: Clock;
   readonly #limitMs: number;
-  readonly #question: () => Ticket | undefined;
+  readonly #question: () => RequestId | undefined;
   /** In the order of their deadlines. */
   #waiting: PendingRead[] = [];
-  readonly #asked = new Map<Ticket, PendingRead[]>();
+  readonly #asked = new Map<RequestId, PendingRead[]>();
   #askedReads = 0;
   /** Reads that were given up since the start, for the metrics. */
   readonly failed = { noLeader: 0, timeout: 0 };
   #stopped = false;
 
   /** `question` asks Raft for a read index; undefined if there is no leader to ask. */
-  constructor(clock: Clock, limitMs: number, question: () => Ticket | undefined) {
+  constructor(clock: Clock, limitMs: number, question: () => RequestId | undefined) {
     this.#clock = clock;
     this.#limitMs = limitMs;
     this.#question = question;
@@ -52,15 +52,15 @@ export class ReadQueue {
   /** Asks one question for all waiting reads. */
   putQuestion(): void {
     if (this.#waiting.length === 0) return;
-    const ticket = this.#question();
-    if (ticket === undefined) return;
-    this.#asked.set(ticket, this.#waiting);
+    const requestId = this.#question();
+    if (requestId === undefined) return;
+    this.#asked.set(requestId, this.#waiting);
     this.#askedReads += this.#waiting.length;
     this.#waiting = [];
   }
 
-  answered({ ticket, index }: ReadOutcome): void {
-    const reads = this.#take(ticket);
+  answered({ requestId, index }: ReadOutcome): void {
+    const reads = this.#take(requestId);
     if (index === undefined) this.#askAgain(reads);
     else for (const read of reads) read.resolve(index);
   }
@@ -71,10 +71,10 @@ export class ReadQueue {
     const over = this.#waiting.filter(({ deadline }) => deadline <= now);
     this.#waiting = this.#waiting.slice(over.length);
     this.#fail(over, 'noLeader');
-    for (const [ticket, reads] of this.#asked) {
+    for (const [requestId, reads] of this.#asked) {
       // The last read of a question has the latest deadline.
       if ((reads.at(-1)?.deadline ?? 0) > now) break;
-      this.#fail(this.#take(ticket), 'timeout');
+      this.#fail(this.#take(requestId), 'timeout');
     }
   }
 
@@ -94,9 +94,9 @@ export class ReadQueue {
     this.#waiting = [...this.#waiting, ...reads.slice(over.length)].sort((a, b) => a.deadline - b.deadline);
   }
 
-  #take(ticket: Ticket): PendingRead[] {
-    const reads = this.#asked.get(ticket) ?? [];
-    this.#asked.delete(ticket);
+  #take(requestId: RequestId): PendingRead[] {
+    const reads = this.#asked.get(requestId) ?? [];
+    this.#asked.delete(requestId);
     this.#askedReads -= reads.length;
     return reads;
   }

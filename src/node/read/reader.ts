@@ -10,7 +10,7 @@ import type { Applier } from '../apply/applier.ts';
 import type { ReplicatedLog } from '../log/log.ts';
 import { StoreHash } from '../maintenance/store-hash.ts';
 import type { HashAt } from '../member.ts';
-import { nextTurn, pause, SLICE_MS, Slices } from '../turn.ts';
+import { nextTick, pause, SLICE_MS, Slices } from '../turn.ts';
 
 /** Rows read between two looks at the clock. */
 const STEP_ROWS = 128;
@@ -120,7 +120,7 @@ export class Reader {
     let ok = false;
     this.#open.add(read);
     try {
-      do await nextTurn(this.#clock);
+      do await nextTick(this.#clock);
       while (!this.#slice(read, this.#clock.now()));
       ok = true;
       return read.result();

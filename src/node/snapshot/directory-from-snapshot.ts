@@ -34,7 +34,7 @@ export interface Restored {
   readonly revision: number;
 }
 
-/** Rejects with SnapshotDamagedError, or with the disk's error. The directory is unusable then. */
+/** Rejects with SnapshotCorruptError, or with the disk's error. The directory is unusable then. */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
   const { directory, stage, checked, members, bump, clock } = options;
   let staged: StagedSnapshot | undefined;
@@ -44,7 +44,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     let revision = backend.mark.currentRevision;
     if (bump > 0) {
       const { store } = await AppliedState.load(backend, clock);
-      store.beginAnew(bump);
+      store.restart(bump);
       revision = store.currentRevision;
     }
     backend.putState(MEMBERSHIP_STATE, encodeMembership({ members, removed: [] }));

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Bytes } from '../../base/index.ts';
-import { openStateFiles, type StatePlace } from '../../storage/index.ts';
+import { openStateFiles, type StatePosition } from '../../storage/index.ts';
 import { saveForEtcd } from './etcd-export.ts';
 
 /** Chunks that were sent to the main thread and are not taken yet. */
@@ -19,7 +19,7 @@ port.on('message', (memory: ArrayBuffer) => {
   spare.push(new Uint8Array(memory));
 });
 
-const { bytes, chunks } = await saveForEtcd(openStateFiles(workerData as StatePlace), spare);
+const { bytes, chunks } = await saveForEtcd(openStateFiles(workerData as StatePosition), spare);
 port.postMessage(bytes);
 for await (const chunk of chunks) {
   port.postMessage(chunk, [chunk.buffer as ArrayBuffer]);

@@ -144,7 +144,7 @@ function smallBucket(snapshot: StateForEtcd, bucket: Exclude<EtcdBucket, 'key' |
   }
 }
 
-/** Longer names are refused when they are added, but a store of an earlier version may have one. */
+/** Longer names are rejected when they are added, but a store of an earlier version may have one. */
 function checkName(row: BoltRow): BoltRow {
   if (row[0].length > BOLT_KEY_BYTES_MAX) throw new RequestError('nameTooLongToSave');
   return row;

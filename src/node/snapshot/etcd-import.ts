@@ -20,7 +20,7 @@ import {
 } from '../../auth/index.ts';
 import { type Bytes, EMPTY_BYTES, InvariantError, type Key } from '../../base/index.ts';
 import {
-  type BoltPlace,
+  type BoltPosition,
   type BoltReader,
   type BoltRow,
   decodeAlarmKey,
@@ -59,7 +59,7 @@ export class EtcdImport implements ImportedState {
   readonly #finished: number;
   readonly #leases = new Map<bigint, { readonly ttl: number; readonly remainingTtl: number }>();
 
-  /** `fd` is the same file, for threads that read it. Throws NoEtcdSnapshotError, BoltDamagedError. */
+  /** `fd` is the same file, for threads that read it. Throws NoEtcdSnapshotError, BoltCorruptError. */
   constructor(file: BoltReader, fd: number) {
     this.fd = fd;
     this.#file = file;
@@ -75,7 +75,7 @@ export class EtcdImport implements ImportedState {
     }
   }
 
-  readonly leaves = (): Iterable<BoltPlace> => this.#file.leaves('key');
+  readonly leaves = (): Iterable<BoltPosition> => this.#file.leaves('key');
 
   readonly states = (newest: number, leases: ReadonlySet<bigint>): ImportedStates => {
     if (![...leases].every((id) => this.#leases.has(id))) this.#adoptOrphans();
@@ -176,7 +176,7 @@ function compactedIn(file: BoltReader): Compacted {
   return { scheduled: Math.max(scheduledCompactRev, finished), finished };
 }
 
-/** Decodes `bytes`. The error of damaged ones names their place in the file. */
+/** Decodes `bytes`. The error of corrupt ones names their place in the file. */
 function decoded<T>(what: string, bytes: Bytes, decode: (bytes: Bytes) => T): T {
   try {
     return decode(bytes);

@@ -3,7 +3,7 @@
  * section 5):
  *
  *     chunks arrive     written beside the store, checked, opened, indexed; the old state is served meanwhile
- *     Raft is told      it may refuse if the log has caught up meanwhile; then the new state is thrown away
+ *     Raft is told      it may reject if the log has caught up meanwhile; then the new state is thrown away
  *     install           the new state is marked durably as the one to start with; then, in one step, everybody sees it,
  *                       and the watchers are set to hear what they have missed
  *     the log           begins anew behind the snapshot (raft-log.ts); after a crash the next start does this (boot.ts)
@@ -60,7 +60,7 @@ export class SnapshotInstall {
 
   /**
    * Resolves when the snapshot is installed, or not needed. Rejects if another one is under way, or if this one is
-   * damaged.
+   * corrupt.
    */
   async receive(message: MessageOf<'installSnapshot'>, chunks: AsyncIterable<Bytes>): Promise<void> {
     if (this.#busy) throw new Error('another snapshot is being received');

@@ -1,7 +1,7 @@
 /** The state for another member: as files if it takes them and the store has any, or else as rows. */
 
 import type { Logger } from '../../base/index.ts';
-import { SnapshotRefusedError } from '../../storage/index.ts';
+import { SnapshotRejectedError } from '../../storage/index.ts';
 import type { AppliedState } from '../apply/applied-state.ts';
 import type { SavedIndex } from '../apply/saved-index.ts';
 import type { TakenSnapshot } from '../log/log.ts';
@@ -22,7 +22,7 @@ export async function takeSnapshot(
       const packed = await savedIndex.pack(state);
       if (packed !== undefined) return { position: packed.applied, snapshot: packed };
     } catch (error) {
-      if (error instanceof SnapshotRefusedError) throw error;
+      if (error instanceof SnapshotRejectedError) throw error;
       logger.warn('a snapshot is sent row by row, which takes longer', { error });
     }
   }

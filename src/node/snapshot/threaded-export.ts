@@ -13,7 +13,7 @@ import {
   BackendFailedError,
   type DurableBackend,
   FILES_RECORDS_MIN,
-  SnapshotRefusedError,
+  SnapshotRejectedError,
   type StateFiles,
 } from '../../storage/index.ts';
 import { type SavedSnapshot, saveForEtcd } from './etcd-export.ts';
@@ -36,14 +36,14 @@ export async function saveFromBackend(backend: DurableBackend, logger: Logger): 
       const files = await backend.files();
       if (files !== undefined) return await saveInThread(files);
     } catch (error) {
-      if (error instanceof SnapshotRefusedError) throw new RequestError('tooManyRequests');
+      if (error instanceof SnapshotRejectedError) throw new RequestError('tooManyRequests');
       logger.warn('the snapshot is read through LevelDB, which takes longer', { error });
     }
   }
   try {
     return await saveForEtcd(await backend.snapshot());
   } catch (error) {
-    if (error instanceof SnapshotRefusedError) throw new RequestError('tooManyRequests');
+    if (error instanceof SnapshotRejectedError) throw new RequestError('tooManyRequests');
     throw error instanceof BackendFailedError && error.isOutOfSpace ? new RequestError('noSpace') : error;
   }
 }

@@ -5,7 +5,13 @@
  *     arm('beforeCommit', 'panic')           reach('beforeCommit')  -> one line in the log, and the process is gone
  */
 
-import { FAILPOINTS, type FailpointName, type Failpoints, type Logger, type ToldToFail } from '../../base/index.ts';
+import {
+  FAILPOINTS,
+  type FailpointName,
+  type Failpoints,
+  type InjectedFailure,
+  type Logger,
+} from '../../base/index.ts';
 import { type Action, Terms, TermsError } from './terms.ts';
 
 /** Go's exit code of a panic. */
@@ -79,7 +85,7 @@ export class ArmedFailpoints implements Failpoints {
     return this.#armed.get(name);
   }
 
-  hit(name: FailpointName): ToldToFail {
+  hit(name: FailpointName): InjectedFailure {
     const action = this.#armed.get(name)?.next();
     if (action === undefined) return undefined;
     if (action.kind !== 'sleep') return this.#carryOut(name, action);
@@ -87,7 +93,7 @@ export class ArmedFailpoints implements Failpoints {
     return undefined;
   }
 
-  reach(name: FailpointName): PromiseLike<ToldToFail> | undefined {
+  reach(name: FailpointName): PromiseLike<InjectedFailure> | undefined {
     const action = this.#armed.get(name)?.next();
     if (action === undefined) return undefined;
     if (action.kind !== 'sleep') return Promise.resolve(this.#carryOut(name, action));
@@ -95,7 +101,7 @@ export class ArmedFailpoints implements Failpoints {
     return new Promise((resolve) => void setTimeout(() => resolve(undefined), ms));
   }
 
-  #carryOut(name: FailpointName, action: Exclude<Action, { kind: 'sleep' }>): ToldToFail {
+  #carryOut(name: FailpointName, action: Exclude<Action, { kind: 'sleep' }>): InjectedFailure {
     switch (action.kind) {
       case 'off':
         return undefined;

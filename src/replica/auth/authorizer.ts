@@ -11,19 +11,19 @@ import { type CallContext, CallError, type CallStatus, HeldStream, type Method }
 import { isAway } from '../upstream/link.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 import type { Identity } from './identity.ts';
-import type { CallerRights, Rights } from './permissions.ts';
+import type { CallerPermissions, UpstreamPermissions } from './permissions.ts';
 
 const ROLE_LIST = '/etcdserverpb.Auth/RoleList';
 
 /** Ends the watch streams of a caller who has lost a permission. It makes clients open new ones. */
 const CHANGED: CallStatus = { code: ERRORS.leaderChanged.status, message: 'the permissions of this user have changed' };
 
-export class Permits {
-  readonly #rights: Rights;
+export class ReplicaAuthorizer {
+  readonly #rights: UpstreamPermissions;
   readonly #upstream: Upstream;
   readonly #identity: Identity;
 
-  constructor(rights: Rights, upstream: Upstream) {
+  constructor(rights: UpstreamPermissions, upstream: Upstream) {
     this.#rights = rights;
     this.#upstream = upstream;
     this.#identity = upstream.identity;
@@ -37,8 +37,8 @@ export class Permits {
     const caller = this.#callerOf(call);
     await Promise.all(ranges.flatMap((range) => caller.learn(range) ?? []));
     for (const range of ranges) {
-      const refusal = this.#identity.refusalFor(call, caller.refusal(range));
-      if (refusal !== undefined) throw new RequestError(refusal);
+      const rejection = this.#identity.rejectionFor(call, caller.rejection(range));
+      if (rejection !== undefined) throw new RequestError(rejection);
     }
   }
 
@@ -131,12 +131,12 @@ export class Permits {
   /** Tells the watch service which ranges a caller may read. */
   readonly permitOf = (call: CallContext): Permit => ({
     allowsAll: true,
-    refusalToGoOn: () => undefined,
-    refusalToCreate: (range) =>
-      this.#rights.isOn ? this.#identity.refusalFor(call, this.#callerOf(call).refusalToWatch(range)) : undefined,
+    reasonToCancel: () => undefined,
+    rejectionOfCreate: (range) =>
+      this.#rights.isOn ? this.#identity.rejectionFor(call, this.#callerOf(call).rejectionOfWatch(range)) : undefined,
   });
 
-  /** Rejects with the upstream's refusal. */
+  /** Rejects with the upstream's rejection. */
   async #askFirst(request: Bytes, call: CallContext): Promise<void> {
     try {
       await this.#upstream.askAs(this.#identity.metadataOf(call), call.method, request);
@@ -146,12 +146,12 @@ export class Permits {
     }
   }
 
-  #callerOf(call: CallContext): CallerRights {
+  #callerOf(call: CallContext): CallerPermissions {
     return this.#rights.caller(this.#identity.tokenOf(call), call.metadata);
   }
 }
 
-function learnWatch(caller: CallerRights, message: Bytes): Promise<void> | undefined {
+function learnWatch(caller: CallerPermissions, message: Bytes): Promise<void> | undefined {
   const request = decodeWatchRequest(message);
   // An empty key stands for the smallest one, as in the watch service.
   return request.kind === 'create' ? caller.learn(rangeOf(request.key || '\0', request.rangeEnd)) : undefined;

@@ -3,7 +3,7 @@
  * that was shown to the replica, so a caller without a token has no user.
  *
  * If the replica itself shows a certificate upstream, a call without a token would get the replica's rights. So the
- * replica adds an invalid token. The refusal that follows is translated to "user name is empty", which is the cause.
+ * replica adds an invalid token. The rejection that follows is translated to "user name is empty", which is the cause.
  */
 
 import { ERRORS, type ErrorCode } from '../../base/index.ts';
@@ -30,22 +30,22 @@ export class Identity {
 
   metadataOf(call: CallContext): CallMetadata {
     const { metadata } = call;
-    // Signing in needs no token, and etcd 3.4 refuses an invalid one even there.
+    // Signing in needs no token, and etcd 3.4 rejects an invalid one even there.
     if (!this.#showsCertificate || this.tokenOf(call) !== '' || GUARD_TABLE.get(call.method) === 'open')
       return metadata;
     return metadata.size === 0 ? this.nobody : new Map([...metadata, ...this.nobody]);
   }
 
-  /** Translates the refusal of the invalid token; returns any other status unchanged. */
+  /** Translates the rejection of the invalid token; returns any other status unchanged. */
   statusFor(call: CallContext, status: CallStatus): CallStatus {
     const isOurs = this.#showsCertificate && status.message === ERRORS.invalidAuthToken.text;
     return isOurs && this.tokenOf(call) === '' ? statusOf('userEmpty') : status;
   }
 
   /** Does the same with an error code. */
-  refusalFor(call: CallContext, refusal: ErrorCode | undefined): ErrorCode | undefined {
-    const isOurs = this.#showsCertificate && refusal === 'invalidAuthToken';
-    return isOurs && this.tokenOf(call) === '' ? 'userEmpty' : refusal;
+  rejectionFor(call: CallContext, rejection: ErrorCode | undefined): ErrorCode | undefined {
+    const isOurs = this.#showsCertificate && rejection === 'invalidAuthToken';
+    return isOurs && this.tokenOf(call) === '' ? 'userEmpty' : rejection;
   }
 }
 

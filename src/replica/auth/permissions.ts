@@ -29,10 +29,10 @@ const RANGES_MAX = 1000;
 /** How many of a key's parts, up to a '/', are asked about. */
 const PARTS_MAX = 6;
 
-/** Refusals that concern the caller. Any other error may pass. */
-const REFUSALS: readonly ErrorCode[] = ['permissionDenied', 'userEmpty', 'invalidAuthToken', 'oldAuthRevision'];
+/** Rejections that concern the caller. Any other error may pass. */
+const REJECTIONS: readonly ErrorCode[] = ['permissionDenied', 'userEmpty', 'invalidAuthToken', 'oldAuthRevision'];
 
-export interface RightsOptions {
+export interface UpstreamPermissionsOptions {
   readonly clock: Clock;
   /** Asks the upstream for a range with a caller's token. Rejects with a CallError. */
   readonly ask: (question: Uint8Array, metadata: CallMetadata) => Promise<unknown>;
@@ -43,11 +43,11 @@ export interface RightsOptions {
 }
 
 /** The permissions of one caller, who is known by a token. */
-export class CallerRights {
+export class CallerPermissions {
   readonly metadata: CallMetadata;
   /** When it was last moved to the end of the callers. */
   movedMs = 0;
-  readonly #rights: Rights;
+  readonly #rights: UpstreamPermissions;
   /** A cache: any answer may leave it. */
   #known: Known[] = [];
   #watched: WatchedRanges | undefined;
@@ -55,18 +55,19 @@ export class CallerRights {
   /** Functions that end the caller's watch streams. They are called when a permission is lost. */
   readonly #streams = new Set<() => void>();
 
-  constructor(rights: Rights, metadata: CallMetadata) {
+  constructor(rights: UpstreamPermissions, metadata: CallMetadata) {
     this.#rights = rights;
     this.metadata = metadata;
   }
 
   /**
-   * Finds out what refusal() needs; returns undefined if that is known. Rejects with a CallError if it cannot be asked.
+   * Finds out what rejection() needs; returns undefined if that is known. Rejects with a CallError if it cannot be
+   * asked.
    */
   learn(range: KeyRange): Promise<void> | undefined {
-    // A refusal is not kept: the caller may have been given the permission just now.
+    // A rejection is not kept: the caller may have been given the permission just now.
     const known = this.#find(range, FRESH_MS);
-    if (known !== undefined && known.refusal === undefined) return undefined;
+    if (known !== undefined && known.rejection === undefined) return undefined;
     const name = nameOf(range);
     let asking = this.#asking.get(name);
     if (asking === undefined) {
@@ -77,16 +78,16 @@ export class CallerRights {
   }
 
   /** The reason why the caller may not read the range; undefined if it is permitted. */
-  refusal(range: KeyRange): ErrorCode | undefined {
+  rejection(range: KeyRange): ErrorCode | undefined {
     const known = this.#find(range, RELIED_MS);
-    return known === undefined ? 'permissionDenied' : known.refusal;
+    return known === undefined ? 'permissionDenied' : known.rejection;
   }
 
   /** The same for a new watcher. Its permission is renewed until the caller's last stream ends. */
-  refusalToWatch(range: KeyRange): ErrorCode | undefined {
+  rejectionOfWatch(range: KeyRange): ErrorCode | undefined {
     const known = this.#find(range, RELIED_MS);
     if (known === undefined) return 'permissionDenied';
-    if (known.refusal !== undefined || !this.isHeld) return known.refusal;
+    if (known.rejection !== undefined || !this.isHeld) return known.rejection;
     return (this.#watched ??= new WatchedRanges()).add(known) ? undefined : 'tooManyRequests';
   }
 
@@ -116,7 +117,7 @@ export class CallerRights {
       return renewed !== undefined && renewed.asOf > known.asOf ? renewed : known;
     });
     const oldest = this.#rights.now - RELIED_MS;
-    if (answers.every(({ refusal, asOf }) => refusal === undefined && asOf > oldest)) return;
+    if (answers.every(({ rejection, asOf }) => rejection === undefined && asOf > oldest)) return;
     this.#known = [];
     this.#watched = undefined;
     for (const end of this.#streams) end();
@@ -126,7 +127,7 @@ export class CallerRights {
     const oldest = this.#rights.now - ageMax;
     return this.#known.find(
       (known) =>
-        known.asOf > oldest && (known.refusal === undefined ? holds(known.range, range) : isSame(known.range, range)),
+        known.asOf > oldest && (known.rejection === undefined ? holds(known.range, range) : isSame(known.range, range)),
     );
   }
 
@@ -134,17 +135,17 @@ export class CallerRights {
     const before = this.#find(range, RELIED_MS);
     const answers = await Promise.all(around(range).map((one) => this.#rights.answer(one, this.metadata, before)));
     // The widest range comes first, the requested range last.
-    const answer = answers.find(({ refusal }) => refusal === undefined) ?? answers.at(-1);
+    const answer = answers.find(({ rejection }) => rejection === undefined) ?? answers.at(-1);
     if (answer === undefined) return;
     const others = this.#known.filter((known) => !replaces(answer, known));
     this.#known = [answer, ...others.slice(0, RANGES_MAX - 1)];
   }
 }
 
-export class Rights {
-  readonly #options: RightsOptions;
+export class UpstreamPermissions {
+  readonly #options: UpstreamPermissionsOptions;
   /** All callers by token, sorted by their last request to within MOVE_MS. */
-  readonly #callers = new Map<string, CallerRights>();
+  readonly #callers = new Map<string, CallerPermissions>();
   readonly #nobody: CallMetadata;
   /** Whether auth is on at the upstream; undefined until it is known. */
   #isOn: boolean | undefined;
@@ -153,7 +154,7 @@ export class Rights {
   #onTurnedOn: () => void = () => undefined;
 
   /** `nobody` is the metadata that is sent for callers without a token. */
-  constructor(options: RightsOptions, nobody: CallMetadata) {
+  constructor(options: UpstreamPermissionsOptions, nobody: CallMetadata) {
     this.#options = options;
     this.#nobody = nobody;
     this.#isOn = options.wasOn;
@@ -176,11 +177,11 @@ export class Rights {
   }
 
   /** Returns the caller with this token; '' stands for callers without one. */
-  caller(token: string, metadata: CallMetadata): CallerRights {
+  caller(token: string, metadata: CallMetadata): CallerPermissions {
     const known = this.#callers.get(token);
     const { now } = this;
     if (known !== undefined && now - known.movedMs < MOVE_MS) return known;
-    const caller = known ?? new CallerRights(this, token === '' ? this.#nobody : metadata);
+    const caller = known ?? new CallerPermissions(this, token === '' ? this.#nobody : metadata);
     if (known === undefined && this.#callers.size >= CALLERS_MAX) this.#forgetOne();
     caller.movedMs = now;
     this.#callers.delete(token);
@@ -207,12 +208,12 @@ export class Rights {
     try {
       const question = { range, revision: Number.MAX_SAFE_INTEGER, limit: 1, countOnly: true, serializable: true };
       await this.#options.ask(encodeRangeRequest(question), metadata);
-      return { range, refusal: undefined, asOf };
+      return { range, rejection: undefined, asOf };
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
-      if (error.message === ERRORS.futureRevision.text) return { range, refusal: undefined, asOf };
-      const refusal = REFUSALS.find((code) => ERRORS[code].text === error.message);
-      if (refusal !== undefined) return { range, refusal, asOf };
+      if (error.message === ERRORS.futureRevision.text) return { range, rejection: undefined, asOf };
+      const rejection = REJECTIONS.find((code) => ERRORS[code].text === error.message);
+      if (rejection !== undefined) return { range, rejection, asOf };
       if (before !== undefined) return before;
       throw error;
     }
@@ -220,8 +221,8 @@ export class Rights {
 
   async #look(): Promise<void> {
     try {
-      const { refusal } = await this.answer(EVERYTHING, this.#nobody);
-      await this.#set(refusal !== undefined);
+      const { rejection } = await this.answer(EVERYTHING, this.#nobody);
+      await this.#set(rejection !== undefined);
     } catch {
       // The last known state stays. A lost connection is logged elsewhere.
     }
@@ -249,10 +250,10 @@ export class Rights {
   }
 }
 
-/** A permission replaces the answers within it. A refusal says nothing of those, but ends permissions around it. */
+/** A permission replaces the answers within it. A rejection says nothing of those, but ends permissions around it. */
 function replaces(answer: Known, known: Known): boolean {
-  if (answer.refusal === undefined) return holds(answer.range, known.range);
-  return known.refusal === undefined ? holds(known.range, answer.range) : isSame(known.range, answer.range);
+  if (answer.rejection === undefined) return holds(answer.range, known.range);
+  return known.rejection === undefined ? holds(known.range, answer.range) : isSame(known.range, answer.range);
 }
 
 /** Returns the ranges to ask about: all keys, each prefix of the key that ends with '/', and the range itself. */

@@ -2,12 +2,12 @@
  * The permitted ranges that one caller's watchers rely on. None is dropped while the caller has a stream: a range that
  * is not renewed would outlive its permission. Many ranges are joined instead, where the keys between are permitted:
  *
- *     job-1  job-2  job-7  x      job-1 to x is refused, so each half is tried      job-1 to job-2  job-7  x
+ *     job-1  job-2  job-7  x      job-1 to x is rejected, so each half is tried      job-1 to job-2  job-7  x
  */
 
 import { type ErrorCode, type Key, type KeyRange, present } from '../../base/index.ts';
 
-/** At this number, watchers that need another range are refused. */
+/** At this number, watchers that need another range are rejected. */
 export const WATCHED_MAX = 10_000;
 /** Up to this number, ranges are renewed one by one. More are joined. */
 const SEPARATE_MAX = 100;
@@ -15,7 +15,7 @@ const SEPARATE_MAX = 100;
 /** The upstream's answer for a range. */
 export interface Known {
   readonly range: KeyRange;
-  readonly refusal: ErrorCode | undefined;
+  readonly rejection: ErrorCode | undefined;
   /** The time at which the question was sent. */
   readonly asOf: number;
 }
@@ -59,7 +59,7 @@ async function askJoined(sorted: readonly Known[], ask: Ask): Promise<readonly K
   const answer = await ask({ key: first.range.key, end }, first);
   // The upstream cannot be asked.
   if (answer === first) return sorted;
-  if (answer.refusal === undefined) return [answer];
+  if (answer.rejection === undefined) return [answer];
   const middle = sorted.length >> 1;
   const halves = await Promise.all([askJoined(sorted.slice(0, middle), ask), askJoined(sorted.slice(middle), ask)]);
   return halves.flat();

@@ -1,6 +1,6 @@
 /**
  * Finds out what the upstream has compacted, so that the replica compacts it too. A watch does not report compactions.
- * So the replica reads at its own oldest revision. When the upstream refuses that as compacted, the answer to a watch
+ * So the replica reads at its own oldest revision. When the upstream rejects that as compacted, the answer to a watch
  * from there names the oldest revision that is left.
  */
 
@@ -10,7 +10,7 @@ import { type CopyOptions, oldestRevision } from './copy-state.ts';
 
 const LOOK_EVERY_MS = 5000;
 
-export interface CompactionNewsOptions extends Omit<CopyOptions, 'connection'> {
+export interface CompactionTrackerOptions extends Omit<CopyOptions, 'connection'> {
   readonly clock: Clock;
   /** Returns the oldest revision of the copy. */
   readonly compactRevision: () => number;
@@ -18,12 +18,12 @@ export interface CompactionNewsOptions extends Omit<CopyOptions, 'connection'> {
   readonly compacted: (revision: number) => void;
 }
 
-export class CompactionNews {
-  readonly #options: CompactionNewsOptions;
+export class CompactionTracker {
+  readonly #options: CompactionTrackerOptions;
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(options: CompactionNewsOptions) {
+  constructor(options: CompactionTrackerOptions) {
     this.#options = options;
   }
 

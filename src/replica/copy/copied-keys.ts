@@ -6,7 +6,7 @@ import { inRange, type Key, type KeyRange, prefixEnd } from '../../base/index.ts
 /** The smallest key. */
 const FIRST_KEY = '\0';
 
-export class HeldKeys {
+export class CopiedKeys {
   /** Sorted, without duplicates. An empty prefix stands for all keys. */
   readonly prefixes: readonly Key[];
   /** The ranges of the prefixes: disjoint and sorted. */
@@ -34,7 +34,7 @@ export class HeldKeys {
     return this.isEverything || this.#set.contains(range);
   }
 
-  isSame({ prefixes }: HeldKeys): boolean {
+  isSame({ prefixes }: CopiedKeys): boolean {
     return prefixes.length === this.prefixes.length && prefixes.every((prefix, at) => prefix === this.prefixes[at]);
   }
 }

@@ -12,7 +12,7 @@ import type { DurableBackend } from '../../storage/index.ts';
 const NO_BOOK: LeaseBook = { exists: () => true, attach: () => undefined, detach: (_key: Key) => undefined };
 
 export class CopiedState extends ReplaceableStore {
-  /** Reads every record, in slices. Rejects with StoreDamagedError or BackendDamagedError. */
+  /** Reads every record, in slices. Rejects with StoreCorruptError or BackendCorruptError. */
   static async load(backend: DurableBackend, clock: Clock): Promise<CopiedState> {
     const store = new Store(backend, NO_BOOK, { isSparse: true });
     await restoreAll({ store, backend }, clock);

@@ -11,11 +11,11 @@ import { type Clock, ERRORS, type KeyRange, Status } from '../../base/index.ts';
 import { encodeKeyValue, type KeyValue } from '../../mvcc/index.ts';
 import type { DurableBackend } from '../../storage/index.ts';
 import { CallError } from '../../wire/index.ts';
-import { type Connection, NoAnswerError } from '../upstream/link.ts';
+import { type Connection, NoResponseError } from '../upstream/link.ts';
 import { EVERYTHING, type RangeAnswer } from '../upstream/messages.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 import { CompactedUpstreamError, UpstreamWatch } from '../upstream/upstream-watch.ts';
-import type { HeldKeys } from './copied-keys.ts';
+import type { CopiedKeys } from './copied-keys.ts';
 
 /** The size that a page grows to, about. */
 const PAGE_BYTES = 2 * 1024 * 1024;
@@ -30,7 +30,7 @@ export interface CopyOptions {
   readonly connection: Connection;
   readonly clock: Clock;
   /** The keys that are copied. */
-  readonly keys: HeldKeys;
+  readonly keys: CopiedKeys;
 }
 
 /**
@@ -126,7 +126,7 @@ async function readPage(upstream: Upstream, range: KeyRange, revision: number, l
   } catch (error) {
     if (!(error instanceof CallError)) throw error;
     if (error.message === ERRORS.compacted.text) throw new CompactedUpstreamError(revision);
-    const isTooMuch = error instanceof NoAnswerError || error.status.code === Status.resourceExhausted;
+    const isTooMuch = error instanceof NoResponseError || error.status.code === Status.resourceExhausted;
     if (isTooMuch && limit > 1) return await readPage(upstream, range, revision, 1);
     throw error;
   }
@@ -142,7 +142,7 @@ async function changesAt(options: CopyOptions, revision: number, puts: number): 
     timer = clock.after(PROGRESS_RETRY_MS, ask);
   };
   const found: KeyValue[] = [];
-  let isToldAll = false;
+  let isAllNotified = false;
   try {
     for (;;) {
       const answer = await watch.next();
@@ -152,8 +152,8 @@ async function changesAt(options: CopyOptions, revision: number, puts: number): 
         if (keys.has(change.key)) found.push(change);
       }
       // Old versions of etcd may answer a progress request too early. So the puts are counted as well.
-      if (!answer.created && answer.changes.length === 0) isToldAll = true;
-      if (isToldAll && found.filter(({ version }) => version > 0).length >= puts) return found;
+      if (!answer.created && answer.changes.length === 0) isAllNotified = true;
+      if (isAllNotified && found.filter(({ version }) => version > 0).length >= puts) return found;
     }
   } finally {
     timer.cancel();

@@ -11,7 +11,7 @@
 
 import { type Bytes, bigintAsText, decodeJson, encodeJson, type Logger } from '../../base/index.ts';
 import {
-  BackendDamagedError,
+  BackendCorruptError,
   type BackendOptions,
   claimDirectory,
   DataDirectoryError,
@@ -21,7 +21,7 @@ import {
   type Tables,
   writable,
 } from '../../storage/index.ts';
-import { HeldKeys } from './copied-keys.ts';
+import { CopiedKeys } from './copied-keys.ts';
 
 const FORMAT = 'watchraft replica 1';
 const ORIGIN_STATE = 'origin';
@@ -29,7 +29,7 @@ const ORIGIN_STATE = 'origin';
 /** Which cluster and keys a copy was made of. */
 export interface Origin {
   readonly clusterId: bigint;
-  readonly keys: HeldKeys;
+  readonly keys: CopiedKeys;
   /** The replica's own id, in the headers of its answers. */
   readonly memberId: bigint;
 }
@@ -138,7 +138,7 @@ export class ReplicaDirectory {
       if (origin !== undefined) return { name, backend, origin: decodeOrigin(origin) };
       await backend.close();
     } catch (error) {
-      if (!(error instanceof BackendDamagedError)) throw error;
+      if (!(error instanceof BackendCorruptError)) throw error;
       this.#options.logger.warn('the copy on disk is damaged; it is made anew', { error });
     }
     return undefined;
@@ -176,5 +176,5 @@ function encodeOrigin({ clusterId, keys, memberId }: Origin): Bytes {
 function decodeOrigin(bytes: Bytes): Origin {
   const origin = decodeJson(bytes) as { clusterId: string; memberId: string; prefixes: string[] };
   const { clusterId, memberId, prefixes } = origin;
-  return { clusterId: BigInt(clusterId), memberId: BigInt(memberId), keys: new HeldKeys(prefixes) };
+  return { clusterId: BigInt(clusterId), memberId: BigInt(memberId), keys: new CopiedKeys(prefixes) };
 }

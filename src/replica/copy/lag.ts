@@ -7,8 +7,8 @@
  */
 
 import type { Clock, Timer } from '../../base/index.ts';
-import type { AnswerHeader } from '../upstream/messages.ts';
-import type { Arrivals } from './revision-waiters.ts';
+import type { UpstreamHeader } from '../upstream/messages.ts';
+import type { RevisionWaiters } from './revision-waiters.ts';
 
 const ASK_EVERY_MS = 1000;
 
@@ -17,18 +17,18 @@ export const CURRENT_WITHIN_MS = 3000;
 
 export class Lag {
   readonly #clock: Clock;
-  readonly #ask: () => Promise<AnswerHeader>;
-  readonly #arrivals: Arrivals;
+  readonly #ask: () => Promise<UpstreamHeader>;
+  readonly #revisionWaiters: RevisionWaiters;
   #currentAsOf: number;
   #revision = 0;
   #term = 0;
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(clock: Clock, ask: () => Promise<AnswerHeader>, arrivals: Arrivals) {
+  constructor(clock: Clock, ask: () => Promise<UpstreamHeader>, revisionWaiters: RevisionWaiters) {
     this.#clock = clock;
     this.#ask = ask;
-    this.#arrivals = arrivals;
+    this.#revisionWaiters = revisionWaiters;
     // A new replica does not count as current before its first check.
     this.#currentAsOf = clock.now() - CURRENT_WITHIN_MS;
   }
@@ -52,7 +52,7 @@ export class Lag {
     return this.milliseconds === 0;
   }
 
-  heard({ revision, term }: AnswerHeader): void {
+  heard({ revision, term }: UpstreamHeader): void {
     this.#revision = Math.max(this.#revision, revision);
     this.#term = Math.max(this.#term, term);
   }
@@ -71,7 +71,7 @@ export class Lag {
     try {
       const header = await this.#ask();
       this.heard(header);
-      await this.#arrivals.reached(header.revision);
+      await this.#revisionWaiters.reached(header.revision);
       this.#currentAsOf = asked;
     } catch {
       // The cause is logged where the connection is lost.

@@ -11,19 +11,19 @@
 
 import { type Clock, ERRORS, type Logger, present } from '../../base/index.ts';
 import { decodeKeyValue, type Event, type KeyValue } from '../../mvcc/index.ts';
-import { nextTurn, pause, Slices } from '../../node/index.ts';
-import { type Complaints, Interruption } from '../../peer/index.ts';
+import { nextTick, pause, Slices } from '../../node/index.ts';
+import { Interruption, type LogThrottle } from '../../peer/index.ts';
 import { BackendFailedError } from '../../storage/index.ts';
 import { CHANNEL_RESPONSES_MAX, type WatchableStore } from '../../watch/index.ts';
 import { CallError } from '../../wire/index.ts';
 import type { Connection } from '../upstream/link.ts';
-import { type AnswerHeader, EVERYTHING } from '../upstream/messages.ts';
+import { EVERYTHING, type UpstreamHeader } from '../upstream/messages.ts';
 import { isStaleToken, type Upstream } from '../upstream/upstream.ts';
 import { CompactedUpstreamError, UpstreamWatch } from '../upstream/upstream-watch.ts';
-import type { HeldKeys } from './copied-keys.ts';
+import type { CopiedKeys } from './copied-keys.ts';
 import type { CopiedState } from './copied-state.ts';
 import { digestOf, saveDigest, savedDigest } from './revision-digest.ts';
-import type { Arrivals } from './revision-waiters.ts';
+import type { RevisionWaiters } from './revision-waiters.ts';
 
 /** The pause between a lost watch and the next one. */
 const RETRY_MS = 100;
@@ -42,28 +42,28 @@ export class OtherHistoryError extends Error {
   override readonly name = 'OtherHistoryError';
 }
 
-export interface FollowerOptions {
+export interface ReplicatorOptions {
   readonly upstream: Upstream;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly complaints: Complaints;
-  readonly keys: HeldKeys;
+  readonly logThrottle: LogThrottle;
+  readonly keys: CopiedKeys;
   readonly state: CopiedState;
   readonly watchable: WatchableStore;
-  readonly arrivals: Arrivals;
+  readonly revisionWaiters: RevisionWaiters;
   /** Describes this replica to the upstream. */
   readonly introduction: string;
   /** Called with the header of an answer from the upstream. */
-  readonly heard: (header: AnswerHeader) => void;
+  readonly heard: (header: UpstreamHeader) => void;
   /**
    * Called when the upstream has compacted revisions that the copy still needs. Replaces the copy by one made at the
    * oldest revision that is left.
    */
-  readonly copyAnew: () => Promise<void>;
+  readonly copyAgain: () => Promise<void>;
 }
 
-export class Follower {
-  readonly #options: FollowerOptions;
+export class Replicator {
+  readonly #options: ReplicatorOptions;
   #watch: UpstreamWatch | undefined;
   #isStopped = false;
   /** Ends long waits: for an upstream that does not answer, or for room on the disk. */
@@ -73,7 +73,7 @@ export class Follower {
   /** Revisions that were stored since the streams had their turns. */
   #unsent = 0;
 
-  constructor(options: FollowerOptions) {
+  constructor(options: ReplicatorOptions) {
     this.#options = options;
   }
 
@@ -116,7 +116,7 @@ export class Follower {
   }
 
   async #followOrCopy(connection: Connection): Promise<void> {
-    const { logger, copyAnew } = this.#options;
+    const { logger, copyAgain } = this.#options;
     try {
       await this.#follow(connection);
     } catch (error) {
@@ -128,21 +128,21 @@ export class Follower {
       this.#watch?.close();
       this.#watch = undefined;
     }
-    if (!this.#isStopped) await this.#interruption.unless(copyAnew());
+    if (!this.#isStopped) await this.#interruption.unless(copyAgain());
   }
 
   /** Logs an error that may pass. Throws any other. */
   #recover(connection: Connection, error: unknown): void {
-    const { upstream, logger, complaints } = this.#options;
+    const { upstream, logger, logThrottle } = this.#options;
     // The upstream compacted again while it was copied.
     if (error instanceof CompactedUpstreamError) return;
     if (error instanceof BackendFailedError && error.isOutOfSpace) {
-      complaints.make('no room', () => logger.warn('there is no room on the disk for another copy', { error }));
+      logThrottle.make('no room', () => logger.warn('there is no room on the disk for another copy', { error }));
       return;
     }
     if (!(error instanceof CallError)) throw error;
     const { endpoint } = upstream.link;
-    complaints.make(`${endpoint} ${error.message}`, () =>
+    logThrottle.make(`${endpoint} ${error.message}`, () =>
       logger.warn('lost the watch upstream; opening another one', { endpoint, error }),
     );
     if (isStaleToken(error)) upstream.refused();
@@ -169,7 +169,7 @@ export class Follower {
     }
   }
 
-  async #begun(header: AnswerHeader): Promise<void> {
+  async #begun(header: UpstreamHeader): Promise<void> {
     const { upstream, logger, state, heard } = this.#options;
     heard(header);
     if (header.revision < state.currentRevision) {
@@ -241,7 +241,7 @@ export class Follower {
     const { clock, watchable } = this.#options;
     const latest = clock.now() + SENDING_MS_MAX;
     const { wanted } = watchable.sendTurns;
-    while (watchable.sendTurns.given < wanted && clock.now() < latest) await nextTurn(clock);
+    while (watchable.sendTurns.given < wanted && clock.now() < latest) await nextTick(clock);
     this.#unsent = 0;
   }
 
@@ -257,7 +257,7 @@ export class Follower {
   async #takeOn(main: number, steps: Iterator<undefined, readonly Event[], undefined>): Promise<void> {
     this.#isMidRevision = true;
     for (;;) {
-      await nextTurn(this.#options.clock);
+      await nextTick(this.#options.clock);
       const step = steps.next();
       if (step.done !== true) continue;
       this.#isMidRevision = false;
@@ -267,13 +267,13 @@ export class Follower {
   }
 
   #taken(main: number, events: readonly Event[]): Promise<void> | undefined {
-    const { state, watchable, arrivals } = this.#options;
+    const { state, watchable, revisionWaiters } = this.#options;
     this.commit();
-    const allTold = watchable.notify(main, events);
-    arrivals.arrived(main);
+    const allNotified = watchable.notify(main, events);
+    revisionWaiters.arrived(main);
     const pressure = state.backend.pressure();
-    if (allTold) return pressure;
-    return new Promise<void>((resolve) => watchable.onceTold(resolve)).then(() => pressure);
+    if (allNotified) return pressure;
+    return new Promise<void>((resolve) => watchable.afterNotified(resolve)).then(() => pressure);
   }
 }
 

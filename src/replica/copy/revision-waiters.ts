@@ -15,7 +15,7 @@ interface Waiter {
 /** How often waiters are checked for having waited too long. */
 const LOOK_MS = 500;
 
-export class Arrivals {
+export class RevisionWaiters {
   readonly #clock: Clock;
   readonly #limitMs: number;
   #revision: number;

@@ -2,7 +2,7 @@
  * The connection to the upstream. There is one at a time, to an endpoint that answers and belongs to the right cluster.
  * All calls share it.
  *
- *     endpoint 1: refused | endpoint 2: silent for 3 s | endpoint 3: open ... lost | endpoint 1: open
+ *     endpoint 1: rejected | endpoint 2: silent for 3 s | endpoint 3: open ... lost | endpoint 1: open
  */
 
 import { type Bytes, type Clock, messageOf, Status } from '../../base/index.ts';
@@ -196,7 +196,7 @@ export function isAway(error: CallError): boolean {
 }
 
 /** A call was given up because its answer took too long. */
-export class NoAnswerError extends CallError {
+export class NoResponseError extends CallError {
   constructor(timeoutMs: number) {
     super({ code: Status.unavailable, message: `the upstream has not answered in ${timeoutMs} ms` });
   }
@@ -239,7 +239,7 @@ export function ask(
     const call = callOn(connection, path, listener, metadata);
     const timer = clock.after(timeoutMs, () => {
       call.cancel();
-      reject(new NoAnswerError(timeoutMs));
+      reject(new NoResponseError(timeoutMs));
     });
     call.write(request);
     call.end();

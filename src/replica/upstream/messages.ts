@@ -5,13 +5,13 @@ import { type EncodedMessage, joined, ProtoReader, ProtoWriter, piecesOf } from 
 import type { KeyValue } from '../../mvcc/index.ts';
 
 /** The header of an answer. */
-export interface AnswerHeader {
+export interface UpstreamHeader {
   readonly clusterId: bigint;
   readonly revision: number;
   readonly term: number;
 }
 
-const NO_HEADER: AnswerHeader = { clusterId: 0n, revision: 0, term: 0 };
+const NO_HEADER: UpstreamHeader = { clusterId: 0n, revision: 0, term: 0 };
 
 export interface RangeRequest {
   readonly range: KeyRange;
@@ -41,7 +41,7 @@ export function encodeRangeRequest(request: RangeRequest): Bytes {
 }
 
 export interface RangeAnswer {
-  readonly header: AnswerHeader;
+  readonly header: UpstreamHeader;
   readonly pairs: readonly KeyValue[];
   readonly more: boolean;
 }
@@ -61,7 +61,7 @@ export function decodeRangeAnswer(bytes: Bytes): RangeAnswer {
 }
 
 /** Decodes the header of any answer that has it as its first field. Nearly all have. */
-export function decodeHeader(bytes: Bytes): AnswerHeader {
+export function decodeHeader(bytes: Bytes): UpstreamHeader {
   const reader = new ProtoReader(bytes);
   return reader.next() && reader.field === 1 ? headerIn(reader.message()) : NO_HEADER;
 }
@@ -84,7 +84,7 @@ export function encodeWatchProgress(): Bytes {
 }
 
 export interface WatchAnswer {
-  readonly header: AnswerHeader;
+  readonly header: UpstreamHeader;
   readonly watchId: number;
   readonly created: boolean;
   readonly canceled: boolean;
@@ -122,7 +122,7 @@ export function decodeWatchAnswer(bytes: Bytes): WatchAnswer {
   return { header, watchId, created, canceled, compactRevision, reason, isFragment, changes };
 }
 
-function headerIn(reader: ProtoReader): AnswerHeader {
+function headerIn(reader: ProtoReader): UpstreamHeader {
   let clusterId = 0n;
   let revision = 0;
   let term = 0;

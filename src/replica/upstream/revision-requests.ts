@@ -6,21 +6,21 @@
  *     asks   |--1--|  |--2--|    |--3--|        a b: answer 1    c d e: answer 2    f: answer 3
  */
 
-import type { AnswerHeader } from './messages.ts';
+import type { UpstreamHeader } from './messages.ts';
 
-export class Questions {
-  readonly #put: () => Promise<AnswerHeader>;
-  #running: Promise<AnswerHeader> | undefined;
-  #next: Promise<AnswerHeader> | undefined;
+export class RevisionRequests {
+  readonly #put: () => Promise<UpstreamHeader>;
+  #running: Promise<UpstreamHeader> | undefined;
+  #next: Promise<UpstreamHeader> | undefined;
   /** How many questions were sent since the start. */
   count = 0;
 
-  constructor(put: () => Promise<AnswerHeader>) {
+  constructor(put: () => Promise<UpstreamHeader>) {
     this.#put = put;
   }
 
   /** Resolves to the answer to a question sent after this call. Rejects if the question fails. */
-  ask(): Promise<AnswerHeader> {
+  ask(): Promise<UpstreamHeader> {
     if (this.#running === undefined) return this.#begin();
     this.#next ??= this.#running.then(
       () => this.#begin(),
@@ -29,7 +29,7 @@ export class Questions {
     return this.#next;
   }
 
-  #begin(): Promise<AnswerHeader> {
+  #begin(): Promise<UpstreamHeader> {
     this.#next = undefined;
     this.count++;
     const running = this.#put().finally(() => {

@@ -101,7 +101,7 @@ export class UpstreamWatch {
     if (answer.canceled) {
       const { compactRevision, reason } = answer;
       this.#call?.cancel();
-      this.#fail(compactRevision > 0 ? new CompactedUpstreamError(compactRevision) : new CallError(refusal(reason)));
+      this.#fail(compactRevision > 0 ? new CompactedUpstreamError(compactRevision) : new CallError(rejection(reason)));
       return;
     }
     if (this.#reader !== undefined) {
@@ -124,8 +124,8 @@ export class UpstreamWatch {
   }
 }
 
-/** Extracts the message from a refusal by auth, which has the form that gRPC's Go library prints. */
-function refusal(reason: string): { code: Status; message: string } {
+/** Extracts the message from a rejection by auth, which has the form that gRPC's Go library prints. */
+function rejection(reason: string): { code: Status; message: string } {
   const text = /desc = (.*)$/s.exec(reason)?.[1] ?? reason;
   return { code: Status.permissionDenied, message: text === '' ? 'the upstream has cancelled the watch' : text };
 }

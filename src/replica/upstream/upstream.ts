@@ -1,6 +1,6 @@
 /**
  * The replica's own calls to the upstream, made as the user of --upstream-user if there is one. That user only needs to
- * read keys. When the upstream refuses a token as invalid, the replica signs in again and repeats the call.
+ * read keys. When the upstream rejects a token as invalid, the replica signs in again and repeats the call.
  */
 
 import { type Bytes, EMPTY_BYTES, ERRORS, Status } from '../../base/index.ts';
@@ -8,7 +8,6 @@ import { CallError, type CallListener, type CallMetadata } from '../../wire/inde
 import { Identity } from '../auth/identity.ts';
 import { ask, type Connection, type ConnectionCall, callOn, isAway, Link, type LinkOptions } from './link.ts';
 import {
-  type AnswerHeader,
   decodeHeader,
   decodeLeader,
   decodeRangeAnswer,
@@ -18,6 +17,7 @@ import {
   encodeRangeRequest,
   type RangeAnswer,
   type RangeRequest,
+  type UpstreamHeader,
 } from './messages.ts';
 
 export interface Credentials {
@@ -37,12 +37,12 @@ const AUTHENTICATE_METHOD = '/etcdserverpb.Auth/Authenticate';
 const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
 
 /** etcd gives a proposal 5 s and two elections. */
-export const ANSWER_MS_MAX = 7000;
+export const RESPONSE_MS_MAX = 7000;
 
 /** Beyond this a member is taken for one that is cut off, and another one is asked. */
 const QUESTION_MS_MAX = 4000;
 
-/** How a call is refused for its token only. */
+/** How a call is rejected for its token only. */
 const STALE_TOKEN: ReadonlySet<string> = new Set([
   ERRORS.invalidAuthToken.text,
   ERRORS.oldAuthRevision.text,
@@ -102,7 +102,7 @@ export class Upstream {
     return this.#leader;
   }
 
-  /** Sets the cluster. Connections to others are refused. */
+  /** Sets the cluster. Connections to others are rejected. */
   expect(clusterId: bigint): void {
     this.#clusterId = clusterId;
   }
@@ -114,9 +114,9 @@ export class Upstream {
 
   /**
    * Where the upstream is: a revision that has everything acknowledged before the call. Rejects with a CallError,
-   * always as unavailable: the replica's own user may be refused, but the clients that wait are not.
+   * always as unavailable: the replica's own user may be rejected, but the clients that wait are not.
    */
-  async now(): Promise<AnswerHeader> {
+  async now(): Promise<UpstreamHeader> {
     const request = encodeRangeRequest({ range: { key: EVERYTHING.key, end: undefined }, limit: 1, countOnly: true });
     const connection = await this.link.connection();
     try {
@@ -132,7 +132,7 @@ export class Upstream {
   /** Makes a call with a caller's metadata. Rejects with a CallError. */
   async askAs(metadata: CallMetadata, path: string, request: Bytes): Promise<Bytes> {
     const { clock } = this.#options;
-    return await ask(await this.link.connection(), path, request, { clock, timeoutMs: ANSWER_MS_MAX, metadata });
+    return await ask(await this.link.connection(), path, request, { clock, timeoutMs: RESPONSE_MS_MAX, metadata });
   }
 
   /**
@@ -149,7 +149,7 @@ export class Upstream {
     return callOn(connection, path, listener, metadata);
   }
 
-  /** Forgets the token, because the upstream has refused it. */
+  /** Forgets the token, because the upstream has rejected it. */
   refused(): void {
     this.#metadata = undefined;
   }
@@ -171,7 +171,7 @@ export class Upstream {
     connection: Connection,
     path: string,
     request: Bytes,
-    timeoutMs: number = ANSWER_MS_MAX,
+    timeoutMs: number = RESPONSE_MS_MAX,
   ): Promise<Bytes> {
     const { clock, credentials } = this.#options;
     const options = { clock, timeoutMs };
@@ -199,7 +199,7 @@ export class Upstream {
     const { clock, credentials } = this.#options;
     if (credentials === undefined) return NO_METADATA;
     const request = encodeAuthenticate(credentials.name, credentials.password);
-    const options = { clock, timeoutMs: ANSWER_MS_MAX, metadata: NO_METADATA };
+    const options = { clock, timeoutMs: RESPONSE_MS_MAX, metadata: NO_METADATA };
     try {
       return new Map([['token', decodeToken(await ask(connection, AUTHENTICATE_METHOD, request, options))]]);
     } catch (error) {
@@ -210,7 +210,7 @@ export class Upstream {
   }
 }
 
-/** Whether a call was refused because of its token. */
+/** Whether a call was rejected because of its token. */
 export function isStaleToken(error: unknown): boolean {
   return error instanceof CallError && STALE_TOKEN.has(error.message);
 }

@@ -17,7 +17,7 @@ import type { CallContext } from '../../wire/index.ts';
 import type { JwtClaims, JwtTokens } from './jwt-tokens.ts';
 
 export interface CallersOptions {
-  readonly member: Pick<Member, 'auth' | 'identification' | 'readIndex' | 'status'>;
+  readonly member: Pick<Member, 'auth' | 'authTracker' | 'readIndex' | 'status'>;
   readonly clock: Clock;
   /** Undefined if tokens are simple ones. */
   readonly jwt: JwtTokens | undefined;
@@ -51,7 +51,7 @@ export class Callers {
     if (token === undefined || !(member.auth.enabled || (isStream && jwt !== undefined))) return undefined;
     if (this.#admitted.has(call)) return undefined;
     if (jwt !== undefined) return this.#verify(jwt, call, token);
-    if (member.identification.tokens.userOf(token) !== undefined || !isAhead(token, member)) return undefined;
+    if (member.authTracker.tokens.userOf(token) !== undefined || !isAhead(token, member)) return undefined;
     return member.readIndex();
   }
 
@@ -81,7 +81,7 @@ export class Callers {
     const claims = this.#claims.get(call);
     if (claims !== undefined) return claims?.username;
     const token = tokenOf(call);
-    if (token !== undefined) return member.identification.tokens.userOf(token);
+    if (token !== undefined) return member.authTracker.tokens.userOf(token);
     return usesCertificates && call.commonName ? call.commonName : undefined;
   }
 

@@ -79,7 +79,7 @@ export class JwtTokens {
     if (this.canSign && isChecked === undefined) throw new Error('the public key is not that of the private key');
   }
 
-  /** Is refused; but not before the key has been looked at. */
+  /** Is rejected; but not before the key has been looked at. */
   #forged(): string {
     const header = Buffer.from(JSON.stringify({ alg: this.#signMethod })).toString('base64url');
     return `${header}.e30.AAAA`;
@@ -110,7 +110,7 @@ export class JwtTokens {
   }
 }
 
-/** Shorter keys are refused by the library, as RFC 7518 wants it. */
+/** Shorter keys are rejected by the library, as RFC 7518 wants it. */
 const RSA_BITS_MIN = 2048;
 
 const CURVES: Readonly<Record<string, string>> = { ES256: 'prime256v1', ES384: 'secp384r1', ES512: 'secp521r1' };
@@ -122,7 +122,7 @@ const KEY_KINDS: Readonly<Record<string, readonly string[]>> = {
   Ed: ['ed25519', 'ed448'],
 };
 
-/** Tokens without an expiry are refused: this server never makes any. */
+/** Tokens without an expiry are rejected: this server never makes any. */
 function claimsOf({ username, revision, exp }: JWTPayload): JwtClaims | undefined {
   if (typeof username !== 'string' || username === '' || exp === undefined) return undefined;
   if (typeof revision !== 'number' || !Number.isSafeInteger(revision) || revision < 0) return undefined;

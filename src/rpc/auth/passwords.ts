@@ -1,5 +1,5 @@
 /**
- * Passwords as bcrypt hashes, in etcd's form. Making or comparing one takes tens of milliseconds of processor time, by
+ * Passwords as bcrypt hashes, in etcd's form. Making or comparing one takes tens of milliseconds of CPU time, by
  * design. A thread of its own does this, one password at a time, so that neither the event loop nor the threads that
  * write to the disk are held up.
  *
@@ -16,7 +16,7 @@ import { RequestError } from '../../base/index.ts';
 /** bcrypt ignores further bytes. */
 const PASSWORD_BYTES_MAX = 72;
 
-/** Passwords that may wait. More are refused. */
+/** Passwords that may wait. More are rejected. */
 export const PASSWORDS_WAITING_MAX = 256;
 
 /** The thread's program, as text: it works wherever this file is installed. */

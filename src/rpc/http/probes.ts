@@ -13,7 +13,7 @@
 
 import { type Clock, messageOf } from '../../base/index.ts';
 import type { DiskStatus, Member } from '../../node/index.ts';
-import { getOnly, type HttpAnswer, type HttpHandler, type HttpRequest, plainError } from '../../wire/index.ts';
+import { getOnly, type HttpHandler, type HttpRequest, type HttpResponse, plainError } from '../../wire/index.ts';
 import { firstKeyOf } from './first-key.ts';
 
 /** Hears what came of each probe, for the metrics. */
@@ -106,7 +106,7 @@ export function probeRoutes(options: ProbeOptions): readonly (readonly [string, 
   ];
 }
 
-async function health(options: ProbeOptions, { query }: HttpRequest): Promise<HttpAnswer> {
+async function health(options: ProbeOptions, { query }: HttpRequest): Promise<HttpResponse> {
   const reason = await reasonOfIllness(options, new Set(query.getAll('exclude')), query.get('serializable') === 'true');
   options.observer.health(reason === undefined);
   if (reason !== undefined) return plainError(503, JSON.stringify({ health: 'false', reason }));
@@ -155,7 +155,7 @@ async function runChecks(
   type: 'livez' | 'readyz',
   checks: Checks,
   { query }: HttpRequest,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   const results = await Promise.all(
     [...checks].map(async ([name, check]) => {
       const failure = await check(options).then(() => undefined, messageOf);

@@ -1,7 +1,7 @@
 /** The plain HTTP routes of the client port. */
 
 import { CLUSTER_VERSION, SERVER_VERSION, STORAGE_VERSION } from '../../base/index.ts';
-import { getOnly, type HttpAnswer, type HttpHandler, type HttpRoutes } from '../../wire/index.ts';
+import { getOnly, type HttpHandler, type HttpResponse, type HttpRoutes } from '../../wire/index.ts';
 import { debugVars } from './debug-vars.ts';
 import { type ProbeOptions, probeRoutes } from './probes.ts';
 
@@ -14,7 +14,7 @@ export interface HttpRoutesOptions extends ProbeOptions {
   readonly upstreamAuth?: { readonly isOn: boolean } | undefined;
 }
 
-const json = (value: unknown): HttpAnswer => ({
+const json = (value: unknown): HttpResponse => ({
   status: 200,
   headers: { 'Content-Type': 'application/json' },
   body: JSON.stringify(value),

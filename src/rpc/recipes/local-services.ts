@@ -27,7 +27,7 @@ export interface TxnAnswer {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-export class Neighbours {
+export class LocalServices {
   readonly #methods: Methods;
   readonly #call: CallContext;
 

@@ -9,7 +9,7 @@ import type { Member } from '../../node/index.ts';
 import type { CallContext, Message, Method } from '../../wire/index.ts';
 import { headerOf } from '../header.ts';
 import { decodeMessage, encodeMessage, headerFields, int64Of } from '../message.ts';
-import { Neighbours } from './local-services.ts';
+import { LocalServices } from './local-services.ts';
 import { Line, type RecipeOptions } from './wait-queue.ts';
 
 export function lockMethods(member: Member, options: RecipeOptions): readonly (readonly [string, Method])[] {
@@ -37,6 +37,6 @@ async function lock(member: Member, options: RecipeOptions, request: Bytes, call
 
 async function unlock(member: Member, options: RecipeOptions, request: Bytes, call: CallContext): Promise<Message> {
   const { key } = decodeMessage(pb.UnlockRequest, request);
-  const revision = await new Neighbours(options.methods, call).delete(keyOf(key ?? EMPTY_BYTES));
+  const revision = await new LocalServices(options.methods, call).delete(keyOf(key ?? EMPTY_BYTES));
   return encodeMessage(pb.UnlockResponse, { header: headerFields(headerOf(member, revision)) });
 }

@@ -25,7 +25,7 @@ import type { WatchableStore } from '../../watch/index.ts';
 import type { CallContext, Methods } from '../../wire/index.ts';
 import type { Callers } from '../auth/callers.ts';
 import { Changes } from './changes.ts';
-import { byCreation, Neighbours, type Pair } from './local-services.ts';
+import { byCreation, LocalServices, type Pair } from './local-services.ts';
 
 /** The TTL of a lease that is granted here. It is not kept alive. */
 const SESSION_SECONDS = 60;
@@ -57,7 +57,7 @@ export class Line {
   readonly #prefix: Key;
   readonly #end: Key;
   readonly #methods: Methods;
-  readonly #services: Neighbours;
+  readonly #services: LocalServices;
   readonly #watchable: WatchableStore;
   readonly #callers: Callers;
   readonly #call: CallContext;
@@ -68,7 +68,7 @@ export class Line {
     const end = prefixEnd(this.#prefix);
     this.#end = end === KEY_INFINITY ? '\0' : end;
     this.#methods = methods;
-    this.#services = new Neighbours(methods, call);
+    this.#services = new LocalServices(methods, call);
     this.#watchable = watchable;
     this.#callers = callers;
     this.#call = call;
@@ -153,7 +153,7 @@ export class Line {
   /** Deletes the place if it still exists, also for a caller who has gone. Resolves to the store's revision. */
   async leave({ key, createRevision }: Place): Promise<number> {
     const gone = { request_delete_range: { key: bytesOf(key) } };
-    const services = new Neighbours(this.#methods, this.#uncancelled);
+    const services = new LocalServices(this.#methods, this.#uncancelled);
     return (await services.ifCreatedAt(key, createRevision, gone)).revision;
   }
 

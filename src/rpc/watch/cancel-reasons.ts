@@ -1,10 +1,10 @@
-/** The texts with which a watch is refused or ended. */
+/** The texts with which a watch is rejected or ended. */
 
 import { ERRORS, type ErrorCode, Status } from '../../base/index.ts';
-import type { WatchRefusal } from '../../watch/index.ts';
+import type { WatchRejection } from '../../watch/index.ts';
 
-/** Why a watch was refused, in etcd's words where it has them. */
-export const REFUSALS: Readonly<Record<WatchRefusal, string>> = {
+/** Why a watch was rejected, in etcd's words where it has them. */
+export const REJECTIONS: Readonly<Record<WatchRejection, string>> = {
   emptyRange: 'mvcc: watcher range is empty',
   duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
   illegalId: 'mvcc: watch ID must not be negative or beyond 2^53',
@@ -13,7 +13,9 @@ export const REFUSALS: Readonly<Record<WatchRefusal, string>> = {
 
 export const NO_SUCH_WATCHER = 'mvcc: watcher does not exist';
 
-/** The codes as gRPC's Go library writes them: a refusal by auth contains the whole error as that library prints it. */
+/**
+ * The codes as gRPC's Go library writes them: a rejection by auth contains the whole error as that library prints it.
+ */
 const GO_CODES: Readonly<Partial<Record<Status, string>>> = {
   [Status.permissionDenied]: 'PermissionDenied',
   [Status.unauthenticated]: 'Unauthenticated',
@@ -21,7 +23,7 @@ const GO_CODES: Readonly<Partial<Record<Status, string>>> = {
 };
 
 /** Why auth forbids a watch. */
-export function refusalOf(code: ErrorCode): string {
+export function rejectionOf(code: ErrorCode): string {
   const { status, text } = ERRORS[code];
   return `rpc error: code = ${GO_CODES[status] ?? 'Unknown'} desc = ${text}`;
 }

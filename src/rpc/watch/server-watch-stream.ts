@@ -33,14 +33,14 @@ import {
   watchIdOf,
 } from '../../watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream, Message } from '../../wire/index.ts';
-import { NO_SUCH_WATCHER, REFUSALS, refusalOf } from './cancel-reasons.ts';
+import { NO_SUCH_WATCHER, REJECTIONS, rejectionOf } from './cancel-reasons.ts';
 import { Delivery } from './delivery.ts';
 import { RUN_BYTES_MAX } from './large-events.ts';
 import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
 import type { Control } from './response-encoder.ts';
 import type { Sending, Sent } from './send-turn.ts';
-import { type Permit, WatchPermit } from './watch-authorizer.ts';
+import { type Permit, WatchAuthorizer } from './watch-authorizer.ts';
 import type { WatchService } from './watch-service.ts';
 
 /** Answers that may wait in ctrlStream. At this number the stream is not read. */
@@ -95,7 +95,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     this.#reviewed = service.review.changes;
     this.#stream = stream;
     this.#call = call;
-    this.#permit = permitOf?.(call) ?? new WatchPermit(member, callers, call);
+    this.#permit = permitOf?.(call) ?? new WatchAuthorizer(member, callers, call);
     this.#watchStream = watchable.newWatchStream(this);
   }
 
@@ -185,8 +185,8 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     const key = request.key === '' ? '\0' : request.key;
     if (request.startRevision < 0) return this.#refuse(ERRORS.compacted.text);
     const range = rangeOf(key, request.rangeEnd);
-    const forbidden = this.#permit.refusalToCreate(range);
-    if (forbidden !== undefined) return this.#refuse(refusalOf(forbidden));
+    const forbidden = this.#permit.rejectionOfCreate(range);
+    if (forbidden !== undefined) return this.#refuse(rejectionOf(forbidden));
 
     const result = this.#watchStream.watch({
       id: request.watchId,
@@ -194,7 +194,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
       startRev: request.startRevision,
       options: request.options,
     });
-    if (!result.ok) return this.#refuse(REFUSALS[result.refusal]);
+    if (!result.ok) return this.#refuse(REJECTIONS[result.rejection]);
     if (request.progressNotify) (this.#progress ??= this.#newTicker()).add(result.id);
     this.#answer(revision, { watchId: result.id, created: true });
   }
@@ -262,13 +262,13 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
 
   #reviewOne(watcher: Watcher): void {
     const { id, key, end } = watcher;
-    const refusal = this.#permit.refusalToGoOn({ key, end });
-    if (refusal === undefined) return;
+    const rejection = this.#permit.reasonToCancel({ key, end });
+    if (rejection === undefined) return;
     this.#watchStream.cancel(id);
     // Also drops the rest of a response that is being sent. A client drops the fragments that it has.
     this.#delivery?.leaveOut(watcher);
     this.#progress?.delete(id);
-    this.#answer(this.#watchStream.rev(), { watchId: id, canceled: true, reason: refusalOf(refusal) });
+    this.#answer(this.#watchStream.rev(), { watchId: id, canceled: true, reason: rejectionOf(rejection) });
   }
 
   // ---- sendLoop ----

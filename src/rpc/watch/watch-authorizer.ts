@@ -11,14 +11,14 @@ import type { Callers } from '../auth/callers.ts';
 
 export interface Permit {
   /** Why a watcher of this range may not be created; undefined if it may. */
-  refusalToCreate(range: KeyRange): ErrorCode | undefined;
+  rejectionOfCreate(range: KeyRange): ErrorCode | undefined;
   /** Whether the user may watch everything, so that watchers need not be checked one by one. */
   readonly allowsAll: boolean;
   /** Why a watcher of this range must end; undefined if it may go on. */
-  refusalToGoOn(range: KeyRange): ErrorCode | undefined;
+  reasonToCancel(range: KeyRange): ErrorCode | undefined;
 }
 
-export class WatchPermit implements Permit {
+export class WatchAuthorizer implements Permit {
   readonly #member: Pick<Member, 'auth'>;
   readonly #callers: Callers;
   readonly #call: CallContext;
@@ -31,7 +31,7 @@ export class WatchPermit implements Permit {
     this.#call = call;
   }
 
-  refusalToCreate(range: KeyRange): ErrorCode | undefined {
+  rejectionOfCreate(range: KeyRange): ErrorCode | undefined {
     const { auth } = this.#member;
     if (!auth.enabled) return undefined;
     try {
@@ -50,7 +50,7 @@ export class WatchPermit implements Permit {
     return !auth.enabled || auth.allowsAll(this.#userNow() ?? '');
   }
 
-  refusalToGoOn(range: KeyRange): ErrorCode | undefined {
+  reasonToCancel(range: KeyRange): ErrorCode | undefined {
     const { auth } = this.#member;
     if (!auth.enabled) return undefined;
     const user = this.#userNow();

@@ -24,6 +24,6 @@ export function watchMethod(options: WatchOptions): Method {
     review: new PermissionReview(turn),
   };
   options.watchable.sendTurns = service.sendTurn;
-  options.member.identification.onAuthChanged(() => service.review.changed());
+  options.member.authTracker.onAuthChanged(() => service.review.changed());
   return { kind: 'duplex', handler: (stream, call) => new ServerWatchStream(service, stream, call).serve() };
 }

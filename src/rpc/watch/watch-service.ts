@@ -23,7 +23,7 @@ export interface WatchOptions {
   readonly requestBytesMax: number;
   readonly observe: SentObserver;
   /** Where permissions are looked up. */
-  readonly member: Pick<Member, 'auth' | 'identification'>;
+  readonly member: Pick<Member, 'auth' | 'authTracker'>;
   readonly callers: Callers;
   /** Decides on permissions in place of `member` and `callers`. */
   readonly permitOf?: ((call: CallContext) => Permit) | undefined;

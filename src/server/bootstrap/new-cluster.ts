@@ -7,7 +7,7 @@ import type { Logger } from '../../base/index.ts';
 import { type PeerMember, type PeerMembers, raftId } from '../../codec/index.ts';
 import { bootstrapProblem, clusterIdOf, memberIdOf, type ServerConfig } from '../../config/index.ts';
 import { addCommand, type ClusterMember, DataLostError, type NodeIdentity } from '../../node/index.ts';
-import { askAllMembers, askMembers, type OpenChannel, type PeerAddress } from '../../peer/index.ts';
+import { fetchMembers, fetchMembersFromAny, type OpenChannel, type PeerAddress } from '../../peer/index.ts';
 
 export interface NewCluster {
   readonly identity: NodeIdentity;
@@ -40,7 +40,7 @@ export async function newCluster(config: ServerConfig, asking: Asking): Promise<
   const problem = bootstrapProblem(config);
   if (problem !== undefined) throw new Error(problem);
   const others = urlsOfOthers(config);
-  const answers = await askAllMembers(others, asking.openChannel);
+  const answers = await fetchMembersFromAny(others, asking.openChannel);
   if (config.initialClusterState === 'new') {
     const described = describedCluster(config);
     if (!wasAdded(described.identity, answers)) {
@@ -55,7 +55,7 @@ export async function newCluster(config: ServerConfig, asking: Asking): Promise<
 async function firstAnswer(urls: readonly string[], { openChannel, logger, pause }: Asking): Promise<PeerMembers> {
   for (let round = 1; ; round++) {
     try {
-      return await askMembers(urls, openChannel);
+      return await fetchMembers(urls, openChannel);
     } catch (error) {
       if (urls.length === 0 || round === ROUNDS_MAX) throw error;
       if (round === 1) logger.warn('cannot join the cluster yet; asking its members again', { error });
@@ -127,7 +127,7 @@ export async function rejoinedCluster(config: ServerConfig, openChannel: OpenCha
   const peerUrls = config.namesPeerUrls ? config.advertisePeerUrls : [];
   const described = describedCluster({ ...config, advertisePeerUrls: peerUrls });
   if (config.initialClusterState === 'new') return described;
-  const members = await askMembers(urlsOfOthers(config), openChannel).then(
+  const members = await fetchMembers(urlsOfOthers(config), openChannel).then(
     (answer) => answer.members,
     () => [],
   );

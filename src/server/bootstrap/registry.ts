@@ -5,7 +5,7 @@
  *     /_etcd/registry/TOKEN/_config/size                3
  *     /_etcd/registry/TOKEN/members/8e9e05c52164694d    n1=http://10.0.0.1:2380
  *
- * The first ones are the members, in the order of their keys' create revisions. Later ones are refused.
+ * The first ones are the members, in the order of their keys' create revisions. Later ones are rejected.
  */
 
 import type { Clock, Logger } from '../../base/index.ts';
@@ -20,7 +20,7 @@ import type { OwnMember } from './srv-records.ts';
 const LOOK_MS = 1000;
 
 /** Waiting does not help against these. */
-const REFUSALS: ReadonlySet<ClientError['code']> = new Set(['authFailed', 'permissionDenied', 'userEmpty']);
+const REJECTIONS: ReadonlySet<ClientError['code']> = new Set(['authFailed', 'permissionDenied', 'userEmpty']);
 
 export interface RegistryOptions {
   readonly discovery: ClusterDiscovery;
@@ -38,7 +38,7 @@ export async function membersInRegistry(options: RegistryOptions): Promise<reado
   await using client = connect({
     endpoints: discovery.endpoints,
     credentials: discovery.credentials,
-    deadlineMs: discovery.answerMsMax,
+    deadlineMs: discovery.responseMsMax,
     tls: discovery.tls === undefined ? undefined : clientTls(discovery.tls),
   });
   const registry = new Registry(client, options);
@@ -51,7 +51,7 @@ export async function membersInRegistry(options: RegistryOptions): Promise<reado
       state = `${found.present} of ${found.size} members have come`;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      if (REFUSALS.has(error.code)) {
+      if (REJECTIONS.has(error.code)) {
         throw new Error(`the registry refuses this member, check --discovery-user: ${error.message}`, { cause: error });
       }
       state = `the registry does not answer: ${error.message}`;

@@ -1,5 +1,5 @@
 /**
- * Replaces the damaged or missing store of a cluster member by the state of another member. The member's log must be
+ * Replaces the corrupt or missing store of a cluster member by the state of another member. The member's log must be
  * undamaged, because it has what the member has promised. A single member has nobody to ask, and reports the damage.
  */
 
@@ -8,16 +8,16 @@ import { type Bytes, type Clock, type Logger, present } from '../../base/index.t
 import { raftId, type WalMetadata } from '../../codec/index.ts';
 import type { ServerConfig } from '../../config/index.ts';
 import { CONFIGURATION_STATE } from '../../machine/index.ts';
-import { StoreDamagedError } from '../../mvcc/index.ts';
-import { askMembers, askState, helloTo, type OpenChannel } from '../../peer/index.ts';
-import { BackendDamagedError, type DataDirectoryOptions, replaceStore } from '../../storage/index.ts';
-import type { Ending } from '../shutdown-reason.ts';
+import { StoreCorruptError } from '../../mvcc/index.ts';
+import { fetchMembers, fetchState, helloTo, type OpenChannel } from '../../peer/index.ts';
+import { BackendCorruptError, type DataDirectoryOptions, replaceStore } from '../../storage/index.ts';
+import type { ShutdownReason } from '../shutdown-reason.ts';
 import { urlsOfOthers } from './new-cluster.ts';
 
 /** Pause between two rounds of asking all members. */
 const RETRY_MS = 1000;
 
-/** The list of the members is in the damaged store, so only the flags tell of them. */
+/** The list of the members is in the corrupt store, so only the flags tell of them. */
 const NOBODY_TO_ASK: string =
   'If the cluster has other members, first try a start with all of them in --initial-cluster: ' +
   'the store is then rebuilt from one of them.';
@@ -28,12 +28,12 @@ export interface RebuildOptions {
   readonly logger: Logger;
   /** For calls to the other members. */
   readonly openChannel: OpenChannel;
-  readonly ending: Pick<Ending, 'unless'>;
+  readonly ending: Pick<ShutdownReason, 'unless'>;
   readonly data: DataDirectoryOptions;
 }
 
 /**
- * Starts. If the store is damaged and there are other members, rebuilds it and starts again. Rejects as `start` does.
+ * Starts. If the store is corrupt and there are other members, rebuilds it and starts again. Rejects as `start` does.
  */
 export async function startRebuilding<T>(start: () => Promise<T>, options: RebuildOptions): Promise<T> {
   const { config, logger } = options;
@@ -41,7 +41,7 @@ export async function startRebuilding<T>(start: () => Promise<T>, options: Rebui
     return await start();
   } catch (error) {
     const others = urlsOfOthers(config);
-    const isDoubtful = error instanceof BackendDamagedError || error instanceof StoreDamagedError;
+    const isDoubtful = error instanceof BackendCorruptError || error instanceof StoreCorruptError;
     if (!isDoubtful) throw error;
     if (others.length === 0) {
       error.message = `${error.message.replace(/\.$/, '')}. ${NOBODY_TO_ASK}`;
@@ -53,7 +53,7 @@ export async function startRebuilding<T>(start: () => Promise<T>, options: Rebui
   }
 }
 
-/** Asks until a member answers. Rejects if the log is damaged too, if the disk fails, or if the server ends. */
+/** Asks until a member answers. Rejects if the log is corrupt too, if the disk fails, or if the server ends. */
 async function rebuild(others: readonly string[], options: RebuildOptions): Promise<void> {
   const { logger, ending, data } = options;
   for (;;) {
@@ -93,12 +93,12 @@ class Asked {
   async *state({ clusterId, nodeId }: WalMetadata): AsyncGenerator<Bytes, void, undefined> {
     this.begun = true;
     const { clock, openChannel } = this.#options;
-    const { members } = await askMembers([this.#url], openChannel);
+    const { members } = await fetchMembers([this.#url], openChannel);
     const to = present(
       members.find(({ peerUrls }) => peerUrls.includes(this.#url)),
       `the member at ${this.#url}`,
     );
     const hello = helloTo(raftId(to.id), { clusterId, memberId: raftId(nodeId) });
-    yield* askState(openChannel(this.#url), hello, clock);
+    yield* fetchState(openChannel(this.#url), hello, clock);
   }
 }

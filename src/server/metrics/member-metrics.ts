@@ -14,7 +14,7 @@ import {
 import { METHOD_TABLE, type SentObserver } from '../../rpc/index.ts';
 import type { BackendOptions, WalOptions } from '../../storage/index.ts';
 import type { CallObserver } from '../../wire/index.ts';
-import { NOTHING_YET, storeFigures } from './store-gauges.ts';
+import { NOTHING_YET, storeGauges } from './store-gauges.ts';
 
 /** The sources that are read at each scrape. */
 export type MetricsSource = Pick<Parameters<typeof createMetrics>[0], 'live' | 'alarms' | 'disks'>;
@@ -146,7 +146,7 @@ export function memberMetrics(options: MemberMetricsOptions): MemberMetrics {
     },
     callObserver: callObserver(metrics, options),
     watchResponsesSent: (kind, seconds, messages, events, delayMs) => {
-      if (events > 0) metrics.observe.watchDelaySeconds(delayMs / 1000, messages);
+      if (events > 0) metrics.observe.watchLatencySeconds(delayMs / 1000, messages);
       if (kind === 'control') metrics.observe.watchControlSeconds(seconds, messages);
       else if (kind === 'progress') metrics.observe.watchProgressSeconds(seconds, messages);
       else metrics.watchResponsesSent(seconds, messages, events);
@@ -201,7 +201,7 @@ export function metricsOf(booted: BootedNode): MetricsSource {
 function live({ node, wal }: BootedNode): ReturnType<MetricsSource['live']> {
   const status = node.status();
   return {
-    ...storeFigures(node.store, node.watchable, status),
+    ...storeGauges(node.store, node.watchable, status),
     isLeader: node.isLeader,
     isLearner: status.isLearner,
     leaderChanges: node.leaderChanges,

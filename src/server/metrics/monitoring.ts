@@ -36,7 +36,7 @@ export interface MonitoringOptions {
 }
 
 export interface Monitoring {
-  /** Refuses new connections and lets requests under way finish for at most `graceMs`. */
+  /** Rejects new connections and lets requests under way finish for at most `graceMs`. */
   close(graceMs: number): Promise<void>;
 }
 
@@ -57,7 +57,7 @@ export async function serveMonitoring(options: MonitoringOptions): Promise<Monit
           ...entrance,
           grpc: (socket) => socket.destroy(),
           http: (socket) => server.accept(socket),
-          onRefused: tls.refused('client'),
+          onRejected: tls.refused('client'),
         });
         await port.listenAt(place);
         ports.push(port);

@@ -2,7 +2,7 @@
 
 import type { Replica } from '../../replica/index.ts';
 import type { MemberMetricsOptions, MetricsSource } from './member-metrics.ts';
-import { storeFigures } from './store-gauges.ts';
+import { storeGauges } from './store-gauges.ts';
 
 const SECOND_MS = 1000;
 
@@ -45,7 +45,7 @@ export function metricsSource({ member, state, watchable }: Replica): MetricsSou
     alarms: () => [],
     disks: () => member.status().disks,
     live: () => ({
-      ...storeFigures(state.store, watchable, member.status()),
+      ...storeGauges(state.store, watchable, member.status()),
       memoryBytes: state.store.memory.bytes,
       dataHeapBytes: state.store.memory.heapBytes,
       openReads: member.openReads,

@@ -35,7 +35,7 @@ export const NOTHING_YET: Live = {
 };
 
 /** The rest is as if nothing had happened yet. */
-export function storeFigures(
+export function storeGauges(
   { counters, currentRevision, compactRevision, keys }: Store,
   { gauges }: WatchableStore,
   { leader, committedIndex, appliedIndex, sizeBytes, sizeInUseBytes, quotaBytes }: MemberStatus,

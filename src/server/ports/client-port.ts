@@ -56,9 +56,9 @@ export async function openClientPort(options: OpenPortOptions): Promise<ClientPo
       missing: config.servesGateway ? gatewayMissing : undefined,
       site: options.site?.(gateway),
     },
-    answersHttp2: !hasHttpPlaces,
+    servesHttp2: !hasHttpPlaces,
     connectionsMax: connectionsMax(),
-    onRefused: tls.refused('client'),
+    onRejected: tls.refused('client'),
   });
   const { reusePort } = config;
   const policyOf = (url: MemberUrl): TlsPolicy | undefined => tls.policyOf('client', url);

@@ -5,9 +5,9 @@ import { type Clock, type Failpoints, InvariantError, type Logger } from '../../
 import type { ServerConfig } from '../../config/index.ts';
 import type { MemberReports, Node } from '../../node/index.ts';
 import {
-  answersAsMethods,
+  callsAsMethods,
   type JwtTokens,
-  memberAnswers,
+  memberConsoleCalls,
   ServingState,
   services,
   watchMethod,
@@ -32,7 +32,7 @@ export interface ClientServicesOptions {
 }
 
 export interface ClientServices {
-  /** Refuses new connections and lets calls under way finish for at most `graceMs`. */
+  /** Rejects new connections and lets calls under way finish for at most `graceMs`. */
   close(graceMs: number): Promise<void>;
 }
 
@@ -67,7 +67,7 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     failpoints,
     watchable: node.watchable,
   });
-  const answers = memberAnswers({
+  const answers = memberConsoleCalls({
     clock,
     member: node,
     reports: options.reports,
@@ -76,7 +76,7 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     methods: api,
     isReadOnly: config.console === 'read-only',
   });
-  const forReplicas = config.console === 'off' ? [] : answersAsMethods(auth.callers, answers);
+  const forReplicas = config.console === 'off' ? [] : callsAsMethods(auth.callers, answers);
   const calls = {
     methods: new Map([...api, ...forReplicas]),
     observer: metrics.callObserver,

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import type { Clock, Logger } from '../../base/index.ts';
 import type { ServerConfig } from '../../config/index.ts';
-import { type Callers, consoleCalls, consoleSite, type JsonAnswer } from '../../rpc/index.ts';
+import { type Callers, consoleCalls, consoleSite, type JsonHandler } from '../../rpc/index.ts';
 import type { OpenPortOptions } from './client-port.ts';
 
 /** Where `npm run build` puts the pages: beside this file's folder. */
@@ -14,7 +14,7 @@ export interface SiteOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly callers: Callers;
-  readonly answers: ReadonlyMap<string, JsonAnswer>;
+  readonly answers: ReadonlyMap<string, JsonHandler>;
 }
 
 export function siteOf({ config, clock, logger, callers, answers }: SiteOptions): OpenPortOptions['site'] {

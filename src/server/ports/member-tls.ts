@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import type { Clock, Logger } from '../../base/index.ts';
 import type { PortTlsConfig, ServerConfig } from '../../config/index.ts';
 import { isSecure, type MemberUrl } from '../../config/index.ts';
-import { Complaints, channelOpener, type OpenChannel } from '../../peer/index.ts';
+import { channelOpener, LogThrottle, type OpenChannel } from '../../peer/index.ts';
 import {
   addressProblem,
   type CredentialFiles,
   Credentials,
   type FileEnd,
-  type OnRefused,
+  type OnRejected,
   readCredential,
   selfSigned,
   type TlsPolicy,
@@ -22,7 +22,7 @@ export interface MemberTls {
   /** The TLS policy for connections at this URL; undefined without TLS. */
   policyOf(side: Side, url: MemberUrl): TlsPolicy | undefined;
   /** Logs refused connections; the same problem of the same client only once in a while. */
-  refused(side: Side): OnRefused;
+  refused(side: Side): OnRejected;
   /** For calls to other members. */
   readonly openChannel: OpenChannel;
   /** Until when the certificates and revocation lists are good, each once. */
@@ -48,7 +48,7 @@ export async function memberTls(options: MemberTlsOptions): Promise<MemberTls> {
     allowed: peer.allowed,
     verifies: !peer.isAuto,
   });
-  const complaints = new Complaints(clock);
+  const logThrottle = new LogThrottle(clock);
   return {
     policyOf: (side, url) => (isSecure(url) ? policies[side]?.policy : undefined),
     refused:
@@ -56,7 +56,7 @@ export async function memberTls(options: MemberTlsOptions): Promise<MemberTls> {
       ({ address, error }) => {
         // Without the port, which changes with each connection.
         const host = address.slice(0, address.lastIndexOf(':'));
-        complaints.make(`${endpoint} ${host} ${error}`, () =>
+        logThrottle.make(`${endpoint} ${host} ${error}`, () =>
           logger.warn(`rejected connection on ${endpoint} endpoint`, { 'remote-addr': address, error }),
         );
       },

@@ -4,13 +4,13 @@ import { randomInt } from 'node:crypto';
 import { CLUSTER_VERSION, type Clock, type Logger, SERVER_VERSION, SeededPrng } from '../../base/index.ts';
 import { raftId } from '../../codec/index.ts';
 import type { ServerConfig } from '../../config/index.ts';
-import type { PeerEnd, PeerNetwork } from '../../node/index.ts';
+import type { PeerEndpoint, PeerNetwork } from '../../node/index.ts';
 import {
   GrpcPeers,
   PEER_REQUEST_BYTES_MAX,
   type PeerObserver,
   peerMethods,
-  QUESTIONS_OPEN_MAX,
+  REQUESTS_IN_FLIGHT_MAX,
 } from '../../peer/index.ts';
 import { BACKEND_FORMAT } from '../../storage/index.ts';
 import { ClientPort, getOnly, unobserved } from '../../wire/index.ts';
@@ -31,7 +31,7 @@ export interface PeerPortOptions {
   readonly observer: PeerObserver;
   /** Where this member says that it can be reached; none if it has not moved. */
   readonly urls: readonly string[];
-  readonly end: PeerEnd;
+  readonly end: PeerEndpoint;
 }
 
 /** Rejects if it cannot listen at one of the addresses; then none is open. */
@@ -68,7 +68,7 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwor
         observer,
       }),
       requestBytesMax: PEER_REQUEST_BYTES_MAX,
-      streamsMax: QUESTIONS_OPEN_MAX,
+      streamsMax: REQUESTS_IN_FLIGHT_MAX,
       keepaliveIntervalMs: KEEPALIVE_INTERVAL_MS,
       keepaliveTimeoutMs: KEEPALIVE_TIMEOUT_MS,
       clientPingMinMs: CLIENT_PING_MIN_MS,
@@ -80,7 +80,7 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwor
       routes: new Map([['/version', getOnly(version)]]),
       onError: (path, error) => logger.error('answering an HTTP request failed', { path, error }),
     },
-    onRefused: tls.refused('peer'),
+    onRejected: tls.refused('peer'),
   });
   const close = async (): Promise<void> => {
     await transport.close();

@@ -43,7 +43,7 @@ export interface DurableBackend extends Backend {
    * background, together with what was committed before.
    */
   putNote(name: string, value: Bytes): void;
-  /** The note as last written; undefined if there is none, or if it is damaged. */
+  /** The note as last written; undefined if there is none, or if it is corrupt. */
   getNote(name: string): Bytes | undefined;
 
   /**
@@ -53,7 +53,7 @@ export interface DurableBackend extends Backend {
   putItem(kind: string, name: string, value: Bytes): void;
   deleteItem(kind: string, name: string): void;
   /**
-   * All items of a kind as found when it was opened, in order of their names, in chunks. Throws BackendDamagedError.
+   * All items of a kind as found when it was opened, in order of their names, in chunks. Throws BackendCorruptError.
    */
   items(kind: string): AsyncIterable<readonly Item[]>;
 
@@ -72,7 +72,7 @@ export interface DurableBackend extends Backend {
 
   /**
    * All records in order of (main, sub), in chunks, for the start. It must be read to its end before anything is
-   * written. Throws BackendDamagedError at the first record that is not as it was written, or at the end if one is
+   * written. Throws BackendCorruptError at the first record that is not as it was written, or at the end if one is
    * missing.
    *
    * With `from`, only the records of revision `from` on that are on disk. This can be read at any time. The caller must
@@ -92,7 +92,7 @@ export interface DurableBackend extends Backend {
   checkpoint(): Promise<Applied>;
 
   /**
-   * The whole state as of the last commit, to be sent elsewhere. Writes go on. Rejects with SnapshotRefusedError if
+   * The whole state as of the last commit, to be sent elsewhere. Writes go on. Rejects with SnapshotRejectedError if
    * SNAPSHOTS_OPEN_MAX are open, and with the failure once the backend has failed. Closing the backend closes the
    * snapshot, and a full disk may. onSnapshot is not called for a snapshot that stays in this process.
    */
@@ -100,7 +100,7 @@ export interface DurableBackend extends Backend {
 
   /**
    * The whole state as of the last commit or a later one, for another thread, which reads it with openStateFiles. It
-   * counts as a snapshot, and is refused like one. Undefined if the store has no files.
+   * counts as a snapshot, and is rejected like one. Undefined if the store has no files.
    */
   files(staysHere?: boolean): Promise<StateFiles | undefined>;
 
@@ -145,7 +145,7 @@ export type TakeRecord = (
 export type TakeEtcdRows = (rows: Bytes, lengths: Uint32Array) => void;
 
 /**
- * The state after entry `applied`: records, states, mark and summary. Reading it throws BackendDamagedError, or an
+ * The state after entry `applied`: records, states, mark and summary. Reading it throws BackendCorruptError, or an
  * error if it is closed.
  */
 export interface StateSnapshot {
@@ -171,12 +171,12 @@ export interface StateSnapshot {
 
 /** A copy of LevelDB's files. Only `place` can be sent to another thread. */
 export interface StateFiles {
-  readonly place: StatePlace;
+  readonly place: StatePosition;
   /** To be called when nobody reads them any more. Calling it again does nothing. */
   close(): Promise<void>;
 }
 
-export interface StatePlace {
+export interface StatePosition {
   readonly path: string;
   /** The files have the state after this entry or a later one. */
   readonly appliedIndex: number;
@@ -184,7 +184,7 @@ export interface StatePlace {
 
 export interface BackendOptions {
   /**
-   * Called once, when a batch could not be written or a record is damaged. The member must stop; every later call
+   * Called once, when a batch could not be written or a record is corrupt. The member must stop; every later call
    * fails.
    */
   readonly onFailure: (error: Error) => void;
@@ -209,8 +209,8 @@ export interface BackendOptions {
 }
 
 /** The store on disk is not what was written. Nothing was changed; the member must not go on with it. */
-export class BackendDamagedError extends Error {
-  override readonly name = 'BackendDamagedError';
+export class BackendCorruptError extends Error {
+  override readonly name = 'BackendCorruptError';
   readonly path: string;
   readonly reason: string;
   readonly remedy: string;
@@ -242,8 +242,8 @@ export class BackendFailedError extends Error {
 }
 
 /** The bytes received are not a snapshot, or not a whole one. None of them are kept. */
-export class SnapshotDamagedError extends Error {
-  override readonly name = 'SnapshotDamagedError';
+export class SnapshotCorruptError extends Error {
+  override readonly name = 'SnapshotCorruptError';
 
   constructor(reason: string) {
     super(`the snapshot is damaged: ${reason}`);
@@ -251,11 +251,11 @@ export class SnapshotDamagedError extends Error {
 }
 
 /** Too many snapshots are open. Try again later. */
-export class SnapshotRefusedError extends Error {
-  override readonly name = 'SnapshotRefusedError';
+export class SnapshotRejectedError extends Error {
+  override readonly name = 'SnapshotRejectedError';
 }
 
-/** The data directory cannot be used, but need not be damaged: it is in use, not writable, or of another format. */
+/** The data directory cannot be used, but need not be corrupt: it is in use, not writable, or of another format. */
 export class DataDirectoryError extends Error {
   override readonly name = 'DataDirectoryError';
   readonly path: string;

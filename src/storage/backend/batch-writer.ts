@@ -13,12 +13,12 @@
  *     put commit  note | apart()  put  put  put ... commit
  *     ~~~ written ~~~~   ~~~~~~~~~~ written later ~~~~~~~~
  *
- * A full disk. The batch that does not fit is kept, and later changes are collected behind it. Every ROOM_RETRY_MS the
- * table is reopened and the batch written again. Callers that need the disk are refused meanwhile.
+ * A full disk. The batch that does not fit is kept, and later changes are collected behind it. Every DISK_FULL_RETRY_MS
+ * the table is reopened and the batch written again. Callers that need the disk are rejected meanwhile.
  */
 
 import { type Bytes, equalBytes, type Timer } from '../../base/index.ts';
-import { BackendDamagedError, BackendFailedError, type BackendOptions } from './backend.ts';
+import { BackendCorruptError, BackendFailedError, type BackendOptions } from './backend.ts';
 import type { OrderedTable, TableBatch } from './ordered-table.ts';
 import { SUMMARY_KEY } from './record-encoding.ts';
 
@@ -34,7 +34,7 @@ export const BATCH_INTERVAL_MS = 100;
 /** The first change after a pause is written this soon: when it has been answered, and mostly before the next one. */
 export const BATCH_SOON_MS = 10;
 /** How often a full disk is tried again. */
-export const ROOM_RETRY_MS = 2000;
+export const DISK_FULL_RETRY_MS = 2000;
 /** The overhead of a row. */
 const ROW_OVERHEAD_BYTES = 64;
 
@@ -268,12 +268,12 @@ export class BatchWriter {
     const failure = new BackendFailedError(error);
     if (!failure.isOutOfSpace) {
       this.#isWriting = false;
-      this.fail(error instanceof BackendDamagedError ? error : failure);
+      this.fail(error instanceof BackendCorruptError ? error : failure);
       return;
     }
     this.#setFull(failure);
     if (this.#isClosed) return;
-    this.#retry = this.#options.clock.after(ROOM_RETRY_MS, () => {
+    this.#retry = this.#options.clock.after(DISK_FULL_RETRY_MS, () => {
       this.#reopening = this.#writeAgain(closed);
     });
   }
@@ -285,7 +285,7 @@ export class BatchWriter {
       // The failed batch may be in the table all the same. All batches before it must be.
       const found = this.#table.get(SUMMARY_KEY);
       if (!isSame(found, this.#writtenSummary) && !isSame(found, closed.summary)) {
-        throw new BackendDamagedError(this.#table.path, 'after the disk had been full it was not as it was written');
+        throw new BackendCorruptError(this.#table.path, 'after the disk had been full it was not as it was written');
       }
       await closed.batch.write();
     } catch (error) {

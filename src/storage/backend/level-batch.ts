@@ -12,7 +12,7 @@ import type { TableBatch } from './ordered-table.ts';
 
 /** A piece of a batch ends at so many rows, or bytes. */
 const PIECE_ROWS = 128;
-const PIECE_BYTES = 128 * 1024;
+const CHUNK_BYTES = 128 * 1024;
 /** Pieces put into a new batch in one turn of the event loop. */
 const PIECES_A_TURN = 16;
 
@@ -40,7 +40,7 @@ class Rows {
   bytes = 0;
 
   get isFull(): boolean {
-    return this.#keys.length === PIECE_ROWS || this.bytes >= PIECE_BYTES;
+    return this.#keys.length === PIECE_ROWS || this.bytes >= CHUNK_BYTES;
   }
 
   add(key: string, buffer: ArrayBufferLike | undefined, offset: number, length: number): void {
@@ -100,7 +100,7 @@ export class LevelBatch implements TableBatch {
 
   async #write(): Promise<void> {
     if (this.#open.bytes > 0) this.#closePiece();
-    const batch = this.#usable ?? (await this.#madeAnew());
+    const batch = this.#usable ?? (await this.#rebuilt());
     // LevelDB takes a batch only once, even if it fails.
     this.#batch = undefined;
     await batch.write();
@@ -119,7 +119,7 @@ export class LevelBatch implements TableBatch {
     return this.#level === this.#options.level() ? this.#batch : undefined;
   }
 
-  async #madeAnew(): Promise<LevelsBatch> {
+  async #rebuilt(): Promise<LevelsBatch> {
     const level = this.#options.level();
     if (level === undefined) throw new Error('there is no database to write to');
     const batch = level.batch() as LevelsBatch;

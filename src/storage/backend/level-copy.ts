@@ -8,7 +8,7 @@
 import { copyFile, link, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { errorCode } from '../disk/disk.ts';
 import { filesInManifest, levelFilePath } from '../level-manifest.ts';
-import { BackendDamagedError } from './backend.ts';
+import { BackendCorruptError } from './backend.ts';
 import type { Level } from './level.ts';
 
 const LOG = /^\d+\.log$/;
@@ -32,7 +32,7 @@ export async function copyLevel(from: string, to: string, open: (path: string) =
 
 /**
  * Makes a database in the directory `to` with the rows that are in table files of `from`. LevelDB removes files that it
- * has merged into others. Then its manifest has a newer list. Rejects with BackendDamagedError, or with the system's
+ * has merged into others. Then its manifest has a newer list. Rejects with BackendCorruptError, or with the system's
  * error.
  */
 export async function linkTables(from: string, to: string): Promise<void> {
@@ -43,7 +43,7 @@ export async function linkTables(from: string, to: string): Promise<void> {
     const name = (await readFile(`${from}/CURRENT`, 'latin1')).trim();
     const manifest = await readFile(`${from}/${name}`);
     const files = filesInManifest(manifest);
-    if (files === undefined) throw new BackendDamagedError(`${from}/${name}`, 'it is not as LevelDB wrote it');
+    if (files === undefined) throw new BackendCorruptError(`${from}/${name}`, 'it is not as LevelDB wrote it');
     const missing = await linkAll(from, to, new Set(files.map(({ number }) => number)), linked);
     if (missing === undefined) {
       await writeFile(`${to}/${name}`, manifest);
@@ -51,7 +51,7 @@ export async function linkTables(from: string, to: string): Promise<void> {
       return;
     }
     // LevelDB takes a file off the list before it removes it.
-    if (missing === gone) throw new BackendDamagedError(levelFilePath(from, gone), 'it is missing');
+    if (missing === gone) throw new BackendCorruptError(levelFilePath(from, gone), 'it is missing');
     gone = missing;
   }
 }

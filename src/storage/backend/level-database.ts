@@ -1,7 +1,7 @@
 /**
  * LevelDB (classic-level) as an ordered table.
  *
- * LevelDB promises little: atomic batches, and order. It verifies no checksum when it reads. It skips damaged parts of
+ * LevelDB promises little: atomic batches, and order. It verifies no checksum when it reads. It skips corrupt parts of
  * its logs when it opens. It acknowledges writes that are only in the kernel's cache. So the layer above checks every
  * value, level-log.ts checks the logs before LevelDB opens them, and this file knows how to make rows durable:
  *
@@ -12,7 +12,7 @@
  *                               but leaves the lowest level as it is, with all deleted rows in it: see compact().
  *
  * After a failed write LevelDB's log may end in the middle of a record, and after a failure in the background LevelDB
- * refuses all writes. So nothing is written until the database has been closed and reopened. Meanwhile reads are
+ * rejects all writes. So nothing is written until the database has been closed and reopened. Meanwhile reads are
  * answered from a copy (level-copy.ts):
  *
  *     failed, still read      ->      closed, the copy is read      ->      reopened, the copy is removed
@@ -24,7 +24,7 @@ import { ClassicLevel } from 'classic-level';
 import type { Bytes } from '../../base/index.ts';
 import { errorCode, isOutOfSpace } from '../disk/disk.ts';
 import { freeBytesBelow } from '../disk/node-disk.ts';
-import { BackendDamagedError, DataDirectoryError } from './backend.ts';
+import { BackendCorruptError, DataDirectoryError } from './backend.ts';
 import type { Level } from './level.ts';
 import { LevelBatch } from './level-batch.ts';
 import { copyLevel, linkTables } from './level-copy.ts';
@@ -54,7 +54,7 @@ const AFTER_ALL_MARKS: string = AFTER_ALL_KEYS + AFTER_ALL_KEYS;
 type LevelSnapshot = ReturnType<Level['snapshot']>;
 type LevelIterator = ReturnType<Level['iterator']>;
 
-export class LevelTable implements OrderedTable {
+export class LevelDatabase implements OrderedTable {
   readonly path: string;
   /** The database that is read. */
   #level: Level;
@@ -80,9 +80,9 @@ export class LevelTable implements OrderedTable {
 
   /**
    * Opens or makes the database in a directory. `cut` is told what was cut off LevelDB's logs (level-log.ts). Rejects
-   * with DataDirectoryError or BackendDamagedError.
+   * with DataDirectoryError or BackendCorruptError.
    */
-  static async open(path: string, cut?: (rest: LevelLogRest) => void): Promise<LevelTable> {
+  static async open(path: string, cut?: (rest: LevelLogRest) => void): Promise<LevelDatabase> {
     await checkCopyFree(path);
     const level = await openLevel(path, cut).catch(async (error: unknown) => {
       if (!isOutOfSpace(error)) throw error;
@@ -95,7 +95,7 @@ export class LevelTable implements OrderedTable {
       throw error;
     });
     await removeCopy(path);
-    return new LevelTable(path, level, await levelBytes(path, level));
+    return new LevelDatabase(path, level, await levelBytes(path, level));
   }
 
   get(key: string): Bytes | undefined {
@@ -107,7 +107,7 @@ export class LevelTable implements OrderedTable {
       // Options, even empty ones, are copied for each call.
       return snapshot === undefined ? this.#level.getSync(key) : this.#level.getSync(key, { snapshot });
     } catch (error) {
-      if (isCorruption(error)) throw new BackendDamagedError(this.path, errorText(error), { cause: error });
+      if (isCorruption(error)) throw new BackendCorruptError(this.path, errorText(error), { cause: error });
       throw error;
     }
   }
@@ -161,7 +161,7 @@ export class LevelTable implements OrderedTable {
         yield rows;
       }
     } catch (error) {
-      if (isCorruption(error)) throw new BackendDamagedError(this.path, errorText(error), { cause: error });
+      if (isCorruption(error)) throw new BackendCorruptError(this.path, errorText(error), { cause: error });
       throw error;
     } finally {
       iterators.delete(iterator);
@@ -171,7 +171,7 @@ export class LevelTable implements OrderedTable {
 
   readonly files = async (): Promise<TableFiles> => {
     if (this.#failure !== undefined) throw this.#failure;
-    // If what is in memory could not be written out, LevelDB would refuse all writes.
+    // If what is in memory could not be written out, LevelDB would reject all writes.
     if ((await freeBytesBelow(this.path)) < FLUSH_ROOM_BYTES)
       throw new Error(`the disk below ${this.path} is almost full`);
     await this.#level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS);
@@ -189,7 +189,7 @@ export class LevelTable implements OrderedTable {
   async flush(): Promise<void> {
     // There is no key in this range, so LevelDB only writes out what is in memory.
     await this.#level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS);
-    // compactRange reports no errors. The next write does: LevelDB refuses all writes after a failure in the
+    // compactRange reports no errors. The next write does: LevelDB rejects all writes after a failure in the
     // background.
     await this.#write(() => this.#level.del(AFTER_ALL_KEYS, { sync: true }));
     await this.#measure();
@@ -274,7 +274,7 @@ export class LevelTable implements OrderedTable {
   }
 }
 
-/** Rejects with DataDirectoryError or BackendDamagedError. */
+/** Rejects with DataDirectoryError or BackendCorruptError. */
 async function openLevel(path: string, cut?: (rest: LevelLogRest) => void): Promise<Level> {
   const rests = await restsOfLevelLogs(path);
   if (rests.length > 0) await checkFree(path);
@@ -300,7 +300,7 @@ async function openLevel(path: string, cut?: (rest: LevelLogRest) => void): Prom
 /** Rejects with DataDirectoryError if another process has the database open, or the one in `locked`. */
 async function checkFree(path: string, locked: string = path): Promise<void> {
   try {
-    // LevelDB looks at the lock first, and then refuses because of one of these.
+    // LevelDB looks at the lock first, and then rejects because of one of these.
     await new ClassicLevel(locked).open({ createIfMissing: false, errorIfExists: true });
   } catch (error) {
     if (errorCode(causeOf(error)) === 'LEVEL_LOCKED') throw openError(path, error);
@@ -384,7 +384,7 @@ function openError(path: string, error: unknown): Error {
   // LevelDB reports an I/O error both for a missing file and for one that may not be opened.
   const text = errorText(error);
   if (isCorruption(error) || /no such file|does not exist|not a regular file/i.test(text)) {
-    return new BackendDamagedError(path, text, { cause });
+    return new BackendCorruptError(path, text, { cause });
   }
   return new DataDirectoryError(path, `it cannot be opened for reading and writing: ${text}`, { cause });
 }

@@ -3,11 +3,11 @@
 import { readdir, rm } from 'node:fs/promises';
 import { LevelFileThreads } from '../level-file-threads.ts';
 import { LevelLoader } from '../level-loader.ts';
-import { LevelTable } from './level-database.ts';
+import { LevelDatabase } from './level-database.ts';
 import type { LevelLogRest } from './level-log.ts';
 import type { OrderedTable, TableLoader, Tables } from './ordered-table.ts';
 
-export class LevelTables implements Tables {
+export class LevelDatabases implements Tables {
   readonly #cut: ((rest: LevelLogRest) => void) | undefined;
 
   /** `cut` is told what was cut off LevelDB's logs (level-log.ts). */
@@ -21,7 +21,7 @@ export class LevelTables implements Tables {
   }
 
   open(path: string): Promise<OrderedTable> {
-    return LevelTable.open(path, this.#cut);
+    return LevelDatabase.open(path, this.#cut);
   }
 
   async load(path: string, fill: (rows: TableLoader) => Promise<void>): Promise<void> {

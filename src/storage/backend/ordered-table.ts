@@ -1,10 +1,10 @@
 /**
  * What the backend needs of a database: a table of text keys and bytes, in order of the keys, written in atomic
- * batches. LevelTable implements it with LevelDB; tests have one in memory.
+ * batches. LevelDatabase implements it with LevelDB; tests have one in memory.
  */
 
 import type { Bytes } from '../../base/index.ts';
-import type { BoltPlace } from '../../codec/index.ts';
+import type { BoltPosition } from '../../codec/index.ts';
 import type { LeafRecords } from '../leaf-records.ts';
 
 export type Row = readonly [key: string, value: Bytes];
@@ -22,7 +22,7 @@ export interface TableBatch {
 
 /** A table as it was at one moment. */
 export interface TableView {
-  /** The value at that moment. The bytes are the caller's. Throws BackendDamagedError. */
+  /** The value at that moment. The bytes are the caller's. Throws BackendCorruptError. */
   get(key: string): Bytes | undefined;
   /** The rows with from <= key < to, in chunks, as they were at that moment. */
   scan(from: string, to: string): AsyncIterable<readonly Row[]>;
@@ -40,7 +40,7 @@ export interface TableFiles {
 export interface OrderedTable {
   /** The path, for error messages. */
   readonly path: string;
-  /** The value after the last written batch. The bytes are the caller's. Throws BackendDamagedError. */
+  /** The value after the last written batch. The bytes are the caller's. Throws BackendCorruptError. */
   get(key: string): Bytes | undefined;
   batch(): TableBatch;
   /** The rows with from <= key < to, in chunks, as they were when the scan began. */
@@ -72,7 +72,7 @@ export interface RecordSource {
   /** An open file. */
   readonly fd: number;
   /** The leaf pages of its bucket "key", in order. Can be called once. */
-  readonly leaves: () => Iterable<BoltPlace>;
+  readonly leaves: () => Iterable<BoltPosition>;
   /** Up to this revision some records are missing. */
   readonly compacted: number;
 }
@@ -81,7 +81,7 @@ export interface RecordSource {
 export interface TableLoader {
   /**
    * Adds the records of etcd's bucket "key", before any row. Resolves with what was found, part by part. Rejects with
-   * SnapshotDamagedError.
+   * SnapshotCorruptError.
    */
   records(source: RecordSource): Promise<readonly LeafRecords[]>;
   /** Adds a row; copies it. */
@@ -96,7 +96,7 @@ export interface Tables {
   list(directory: string): Promise<readonly string[]>;
   /**
    * Opens or creates the table in an existing directory. Rejects with DataDirectoryError (for instance because it is in
-   * use) or BackendDamagedError.
+   * use) or BackendCorruptError.
    */
   open(path: string): Promise<OrderedTable>;
   /**

@@ -14,12 +14,12 @@ import { FILES_RECORDS_MIN, type FilesSnapshot, openStateFiles } from '../state-
 import { SNAPSHOTS_OPEN_MAX, TableSnapshot } from '../table-snapshot.ts';
 import {
   type Applied,
-  BackendDamagedError,
+  BackendCorruptError,
   BackendFailedError,
   type BackendOptions,
   type DurableBackend,
   type Item,
-  SnapshotRefusedError,
+  SnapshotRejectedError,
   type StateFiles,
   type StateSnapshot,
   type TakeRecord,
@@ -100,7 +100,7 @@ export class RecordBackend implements DurableBackend {
   }
 
   /**
-   * Opens the backend on a table, which it then owns. Throws BackendDamagedError if its summary is damaged,
+   * Opens the backend on a table, which it then owns. Throws BackendCorruptError if its summary is corrupt,
    * DataDirectoryError if it is of another format.
    */
   static async open(table: OrderedTable, options: BackendOptions): Promise<RecordBackend> {
@@ -119,7 +119,7 @@ export class RecordBackend implements DurableBackend {
     if (value === undefined) return undefined;
     if (!isRecordValue(recordHash(main, sub), value)) {
       throw this.#writer.fail(
-        new BackendDamagedError(this.#table.path, `record (${main}, ${sub}) is not as it was written`),
+        new BackendCorruptError(this.#table.path, `record (${main}, ${sub}) is not as it was written`),
       );
     }
     return isPassing ? this.#passing.copy(value, RECORD_HEAD_BYTES) : this.#cache.putRead(main, sub, value);
@@ -164,7 +164,7 @@ export class RecordBackend implements DurableBackend {
     const state = decodeChecked(stateKey(name), value);
     if (state === undefined) {
       throw this.#writer.fail(
-        new BackendDamagedError(this.#table.path, `the state "${name}" is not as it was written`),
+        new BackendCorruptError(this.#table.path, `the state "${name}" is not as it was written`),
       );
     }
     this.#states.set(name, state);
@@ -198,7 +198,7 @@ export class RecordBackend implements DurableBackend {
         const item = decodeChecked(key, value);
         if (item === undefined) {
           throw this.#writer.fail(
-            new BackendDamagedError(this.#table.path, `the item "${key}" is not as it was written`),
+            new BackendCorruptError(this.#table.path, `the item "${key}" is not as it was written`),
           );
         }
         return { name: key.slice(from.length), value: item };
@@ -242,7 +242,7 @@ export class RecordBackend implements DurableBackend {
         totals.count === found.count
           ? 'some records are missing and others, long deleted, have come back'
           : `it should hold ${found.count} records, but there are ${totals.count}`;
-      throw this.#writer.fail(new BackendDamagedError(this.#table.path, reason));
+      throw this.#writer.fail(new BackendCorruptError(this.#table.path, reason));
     }
     this.#bytes = bytes;
     this.#deletedBytes = Math.max(0, this.sizeBytes() - bytes);
@@ -265,9 +265,9 @@ export class RecordBackend implements DurableBackend {
       snapshot = openStateFiles(files.place);
       yield* from === 0 ? snapshot.eachRecord(take) : snapshot.eachRecordFrom(from, take);
     } catch (error) {
-      if (!(error instanceof BackendDamagedError)) throw error;
+      if (!(error instanceof BackendCorruptError)) throw error;
       // It names the copy.
-      throw this.#writer.fail(new BackendDamagedError(this.#table.path, error.reason, { cause: error }));
+      throw this.#writer.fail(new BackendCorruptError(this.#table.path, error.reason, { cause: error }));
     } finally {
       snapshot?.close();
       await files.close();
@@ -302,7 +302,7 @@ export class RecordBackend implements DurableBackend {
     const summary = value === undefined ? EMPTY_SUMMARY : decodeSummary(value);
     if (summary === undefined || 'otherFormat' in summary) {
       await view.close();
-      throw this.#writer.fail(new BackendDamagedError(this.#table.path, 'the summary is not as it was written'));
+      throw this.#writer.fail(new BackendCorruptError(this.#table.path, 'the summary is not as it was written'));
     }
     const opened = performance.now();
     const snapshot: TableSnapshot = new TableSnapshot(this.#table.path, view, summary, () => {
@@ -379,13 +379,13 @@ export class RecordBackend implements DurableBackend {
 
   #checkSnapshots(): void {
     if (this.#snapshots.size + this.#snapshotsOpening + this.#filesOpen < SNAPSHOTS_OPEN_MAX) return;
-    throw new SnapshotRefusedError(`${SNAPSHOTS_OPEN_MAX} snapshots are open already`);
+    throw new SnapshotRejectedError(`${SNAPSHOTS_OPEN_MAX} snapshots are open already`);
   }
 
   #scanned([key, value]: Row): ScannedRecord {
     const record = decodeRecord(key, value);
     if (record !== undefined) return record;
-    throw this.#writer.fail(new BackendDamagedError(this.#table.path, `record "${key}" is not as it was written`));
+    throw this.#writer.fail(new BackendCorruptError(this.#table.path, `record "${key}" is not as it was written`));
   }
 
   #summary(): Summary {

@@ -8,7 +8,7 @@
  *     store-note/index                 CRC, bytes                      the value of putNote, in no snapshot
  *     summary                          CRC, format and numbers         after the last batch: see Summary
  *
- * LevelDB checks nothing that it returns, and may silently lose a part of a damaged file. So each value has a CRC-32C,
+ * LevelDB checks nothing that it returns, and may silently lose a part of a corrupt file. So each value has a CRC-32C,
  * which begins with a hash of its key and so covers the key too. The summary, written with every batch, has the number
  * of records and the sum of their keys' hashes. A record that is lost, or that reappears, changes both.
  */
@@ -89,7 +89,7 @@ export function isTombstone(bytes: Bytes, at: number): boolean {
   return bytes[at] === FLAG_TOMBSTONE;
 }
 
-/** Decodes a record from its row. Undefined if it is damaged. Its KeyValue is a view of the row. */
+/** Decodes a record from its row. Undefined if it is corrupt. Its KeyValue is a view of the row. */
 export function decodeRecord(key: string, value: Bytes): ScannedRecord | undefined {
   const main = mainOfKey(key);
   const sub = subOfKey(key);
@@ -112,7 +112,7 @@ export function encodeChecked(key: string, bytes: Bytes): Bytes {
   return value;
 }
 
-/** The bytes in a value of encodeChecked, as a view. Undefined if they are damaged. */
+/** The bytes in a value of encodeChecked, as a view. Undefined if they are corrupt. */
 export function decodeChecked(key: string, value: Bytes): Bytes | undefined {
   if (value.length < CRC_BYTES) return undefined;
   const bytes = value.subarray(CRC_BYTES);
@@ -153,7 +153,7 @@ export function encodeSummary(summary: Summary): Bytes {
   return encodeChecked(SUMMARY_KEY, encoded);
 }
 
-/** The summary, or the number of another format. Undefined if it is damaged. */
+/** The summary, or the number of another format. Undefined if it is corrupt. */
 export function decodeSummary(value: Bytes): Summary | { readonly otherFormat: number } | undefined {
   const bytes = decodeChecked(SUMMARY_KEY, value);
   if (bytes === undefined || bytes.length < 8) return undefined;

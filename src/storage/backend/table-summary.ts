@@ -1,7 +1,7 @@
 /** Reads the summary of a table when the backend opens it. */
 
 import { present } from '../../base/index.ts';
-import { BackendDamagedError, DataDirectoryError } from './backend.ts';
+import { BackendCorruptError, DataDirectoryError } from './backend.ts';
 import type { OrderedTable } from './ordered-table.ts';
 import { BACKEND_FORMAT, decodeSummary, SUMMARY_KEY, type Summary } from './record-encoding.ts';
 
@@ -16,7 +16,7 @@ export const EMPTY_SUMMARY: Summary = {
 };
 
 /**
- * EMPTY_SUMMARY for an empty table. Rejects with BackendDamagedError, or with DataDirectoryError if the table is of
+ * EMPTY_SUMMARY for an empty table. Rejects with BackendCorruptError, or with DataDirectoryError if the table is of
  * another format.
  */
 export async function readSummary(table: OrderedTable): Promise<Summary> {
@@ -24,12 +24,12 @@ export async function readSummary(table: OrderedTable): Promise<Summary> {
   if (value === undefined) {
     for await (const rows of table.scan('', AFTER_ALL_KEYS)) {
       const [key] = present(rows[0], 'a row of a chunk');
-      throw new BackendDamagedError(table.path, `there is no summary, but there is "${key}"`);
+      throw new BackendCorruptError(table.path, `there is no summary, but there is "${key}"`);
     }
     return EMPTY_SUMMARY;
   }
   const summary = decodeSummary(value);
-  if (summary === undefined) throw new BackendDamagedError(table.path, 'the summary is not as it was written');
+  if (summary === undefined) throw new BackendCorruptError(table.path, 'the summary is not as it was written');
   if ('otherFormat' in summary) {
     throw new DataDirectoryError(
       table.path,

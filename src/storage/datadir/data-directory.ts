@@ -20,13 +20,13 @@
 
 import type { Bytes } from '../../base/index.ts';
 import type { WalMetadata } from '../../codec/index.ts';
-import { BackendDamagedError, type BackendOptions, type DurableBackend } from '../backend/backend.ts';
+import { BackendCorruptError, type BackendOptions, type DurableBackend } from '../backend/backend.ts';
 import type { Tables } from '../backend/ordered-table.ts';
 import { type Disk, isOutOfSpace } from '../disk/disk.ts';
 import { type PackedState, packState } from '../snapshot-files.ts';
 import type { ImportedState } from '../snapshot-rows.ts';
 import { type RecoveredWal, Wal, type WalOptions } from '../wal/wal.ts';
-import { WalDamagedError } from '../wal/wal-error.ts';
+import { WalCorruptError } from '../wal/wal-error.ts';
 import { claimWal } from '../wal/wal-owner.ts';
 import { EMPTY_HARD_STATE, EMPTY_SNAPSHOT_MARK, hasWal } from '../wal/wal-reader.ts';
 import { removeSpares } from '../wal/wal-segment.ts';
@@ -66,8 +66,8 @@ export interface DataDirectory extends RecoveredWal {
    */
   readonly installedAhead: boolean;
   /**
-   * Writes a snapshot from another member beside the store, checks it and opens it. Rejects with SnapshotDamagedError,
-   * SnapshotRefusedError, DataDirectoryError (another format), or an error of `chunks` or of the disk, and leaves
+   * Writes a snapshot from another member beside the store, checks it and opens it. Rejects with SnapshotCorruptError,
+   * SnapshotRejectedError, DataDirectoryError (another format), or an error of `chunks` or of the disk, and leaves
    * nothing behind then.
    *
    * To install it, call activate(), then wal.resetTo(its position). Write nothing before that is done. Then close the
@@ -85,7 +85,7 @@ export interface DataDirectory extends RecoveredWal {
 }
 
 /**
- * Opens or creates the data directory. Rejects with DataDirectoryError, WalDamagedError or BackendDamagedError, and
+ * Opens or creates the data directory. Rejects with DataDirectoryError, WalCorruptError or BackendCorruptError, and
  * leaves nothing open then.
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
@@ -156,7 +156,7 @@ async function openLog(
   const { disk, metadata } = options;
   const applied = backend.applied.index;
   if (!(await hasWal(disk, directory))) {
-    if (applied > 0) throw new WalDamagedError(directory, 0, `there is no log, but the store holds entry ${applied}`);
+    if (applied > 0) throw new WalCorruptError(directory, 0, `there is no log, but the store holds entry ${applied}`);
     const wal = await writable(directory, () => Wal.create(disk, directory, metadata, options.wal));
     const empty = { hardState: EMPTY_HARD_STATE, snapshotMark: EMPTY_SNAPSHOT_MARK, entries: [], cut: undefined };
     return { wal, metadata, ...empty, installedAhead: false };
@@ -171,9 +171,9 @@ async function openLog(
   await log.wal.close();
   if (applied < Math.max(index, store.installed?.index ?? 0)) {
     const reason = `it ends with entry ${applied}, but ${isUntold ? 'began with' : 'the log begins after'} entry ${isUntold ? store.installed.index : index}`;
-    throw new BackendDamagedError(store.path, reason);
+    throw new BackendCorruptError(store.path, reason);
   }
-  throw new WalDamagedError(
+  throw new WalCorruptError(
     directory,
     0,
     `it ends with entry ${log.wal.lastIndex}, but the store holds entry ${applied}`,

@@ -18,14 +18,14 @@ const NAME = 'INDEX';
 const TITLE = bytesOf('watchraft index 2\n');
 const HEAD_BYTES = 8;
 /** Bytes that are written or read at once. */
-const PIECE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 const SYNC_BYTES = 8 * 1024 * 1024;
 /** The largest block: a key with its first revisions. */
 const BLOCK_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The file is not as it was written. */
-export class IndexFileDamagedError extends Error {
-  override readonly name = 'IndexFileDamagedError';
+export class IndexFileCorruptError extends Error {
+  override readonly name = 'IndexFileCorruptError';
 }
 
 export class IndexFile {
@@ -48,7 +48,7 @@ export class IndexFile {
   }
 
   /**
-   * The blocks up to the one with this CRC; none if there is no file. Throws IndexFileDamagedError, at the end if no
+   * The blocks up to the one with this CRC; none if there is no file. Throws IndexFileCorruptError, at the end if no
    * block has this CRC. So the blocks must not be trusted before the end.
    */
   async *read(lastCrc: number): AsyncIterable<Bytes> {
@@ -56,7 +56,7 @@ export class IndexFile {
     const file = await this.#disk.open(this.path);
     const reader = new FrameReader(file);
     try {
-      if (!equalBytes(await reader.next(), TITLE)) throw new IndexFileDamagedError('it is of another format');
+      if (!equalBytes(await reader.next(), TITLE)) throw new IndexFileCorruptError('it is of another format');
       while (reader.crc !== lastCrc) yield await reader.next();
       await this.close();
       this.#open = new FrameWriter(file, reader.readBytes, reader.crc);
@@ -145,14 +145,14 @@ class FrameWriter {
   }
 
   add(payload: Bytes): void {
-    if (this.#piece.length === 0) this.#piece = new Uint8Array(PIECE_BYTES);
-    if (this.#used + HEAD_BYTES + payload.length > PIECE_BYTES) this.flush();
+    if (this.#piece.length === 0) this.#piece = new Uint8Array(CHUNK_BYTES);
+    if (this.#used + HEAD_BYTES + payload.length > CHUNK_BYTES) this.flush();
     this.crc = quickCrc32c(payload, this.crc);
     const head = new DataView(this.#piece.buffer, this.#used, HEAD_BYTES);
     head.setUint32(0, payload.length, true);
     head.setUint32(4, this.crc, true);
     this.#used += HEAD_BYTES;
-    if (this.#used + payload.length > PIECE_BYTES) {
+    if (this.#used + payload.length > CHUNK_BYTES) {
       this.flush();
       this.file.write(payload, this.#position);
       this.#position += payload.length;
@@ -178,7 +178,7 @@ class FrameWriter {
 
 class FrameReader {
   readonly #file: DiskFile;
-  #piece: Bytes = new Uint8Array(PIECE_BYTES);
+  #piece: Bytes = new Uint8Array(CHUNK_BYTES);
   #from = 0;
   #to = 0;
   #position = 0;
@@ -199,11 +199,11 @@ class FrameReader {
     const head = new DataView(this.#piece.buffer, this.#from, HEAD_BYTES);
     const length = head.getUint32(0, true);
     const crc = head.getUint32(4, true);
-    if (length > BLOCK_BYTES_MAX) throw new IndexFileDamagedError('a block is too long');
+    if (length > BLOCK_BYTES_MAX) throw new IndexFileCorruptError('a block is too long');
     if (this.#to - this.#from < HEAD_BYTES + length) await this.#fill(HEAD_BYTES + length);
     const payload = this.#piece.subarray(this.#from + HEAD_BYTES, this.#from + HEAD_BYTES + length);
     this.crc = quickCrc32c(payload, this.crc);
-    if (this.crc !== crc) throw new IndexFileDamagedError('a block is not as it was written');
+    if (this.crc !== crc) throw new IndexFileCorruptError('a block is not as it was written');
     this.#from += HEAD_BYTES + length;
     return payload;
   }
@@ -219,6 +219,6 @@ class FrameReader {
     const read = await this.#file.read(piece.subarray(this.#to), this.#position);
     this.#position += read;
     this.#to += read;
-    if (this.#to < bytes) throw new IndexFileDamagedError('its end is missing');
+    if (this.#to < bytes) throw new IndexFileCorruptError('its end is missing');
   }
 }

@@ -1,15 +1,15 @@
 /**
- * Replaces a missing or damaged store by the state of another member. The log must be undamaged:
+ * Replaces a missing or corrupt store by the state of another member. The log must be undamaged:
  *
  *     log       mark 100, entries 101..250     its term, its vote and its entries stay: other members count on them
- *     store     damaged
+ *     store     corrupt
  *     state     from another member, after entry 240 (applied, so committed)
  *
  *     the log has the same entry 240              ->  the log is marked at 240, and this member goes on from there
  *     the log ends before, or has another one     ->  at the next start the log begins anew behind the state, as after
  *                                                     a crash during a snapshot (data-directory.ts, installedAhead)
  *
- * A member with a damaged log must leave its cluster: nobody knows what it has promised in the lost entries.
+ * A member with a corrupt log must leave its cluster: nobody knows what it has promised in the lost entries.
  */
 
 import type { Bytes } from '../../base/index.ts';
@@ -28,7 +28,7 @@ export interface ReplacementSource {
 }
 
 /**
- * The store and the log must be closed. Rejects with WalDamagedError, with the error of `fetch`, or if the state is too
+ * The store and the log must be closed. Rejects with WalCorruptError, with the error of `fetch`, or if the state is too
  * old; then nothing has changed.
  */
 export async function replaceStore(
@@ -60,7 +60,7 @@ async function install(
   if (index < snapshotMark.index) {
     throw new Error(`it ends with entry ${index}, but the log here begins after entry ${snapshotMark.index}`);
   }
-  // Before the store is replaced: a crash in between leaves the damaged one, and the operation can be repeated.
+  // Before the store is replaced: a crash in between leaves the corrupt one, and the operation can be repeated.
   const own = entries.find((entry) => entry.index === index);
   if (own?.term === term) await wal.markSnapshot({ index, term, confState: confState(staged.backend) });
   await staged.activate();

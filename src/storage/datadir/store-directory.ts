@@ -22,10 +22,10 @@
 import { type Bytes, bytesOf, crc32c, EMPTY_BYTES } from '../../base/index.ts';
 import type { Position } from '../../raft/index.ts';
 import {
-  BackendDamagedError,
+  BackendCorruptError,
   type BackendOptions,
   type DurableBackend,
-  SnapshotRefusedError,
+  SnapshotRejectedError,
 } from '../backend/backend.ts';
 import type { OrderedTable, Tables } from '../backend/ordered-table.ts';
 import { RecordBackend } from '../backend/record-backend.ts';
@@ -82,25 +82,25 @@ export class StoreDirectory {
     this.#installed = installed;
   }
 
-  /** Finds the store. Changes nothing. Rejects with BackendDamagedError. */
+  /** Finds the store. Changes nothing. Rejects with BackendCorruptError. */
   static async find(options: StoreDirectoryOptions): Promise<StoreDirectory> {
     const { disk, tables, member } = options;
     const path = `${member}/${FILE}`;
     const names = (await tables.list(member)).filter((name) => numberOf(name) !== undefined);
     const hasFile = (await disk.list(member)).includes(FILE);
     const inUse = hasFile ? decodeInUse(await readSmall(disk, path)) : undefined;
-    if (hasFile && inUse === undefined) throw new BackendDamagedError(path, 'it is not as it was written');
+    if (hasFile && inUse === undefined) throw new BackendCorruptError(path, 'it is not as it was written');
     const name = inUse?.name ?? FIRST;
     // A missing store would otherwise be created, empty.
     if (!names.includes(name) && (names.length > 0 || inUse !== undefined)) {
-      throw new BackendDamagedError(`${member}/${name}`, `it is missing; there is ${names.join(', ') || 'nothing'}`);
+      throw new BackendCorruptError(`${member}/${name}`, `it is missing; there is ${names.join(', ') || 'nothing'}`);
     }
     const directory = new StoreDirectory(options, name, inUse?.installed);
     directory.#number = Math.max(0, ...names.map((each) => numberOf(each) ?? 0));
     return directory;
   }
 
-  /** For staging a store beside a missing or damaged one, which must not be opened. Changes nothing. */
+  /** For staging a store beside a missing or corrupt one, which must not be opened. Changes nothing. */
   static async besideDamaged(options: StoreDirectoryOptions): Promise<StoreDirectory> {
     const directory = new StoreDirectory(options, FIRST, undefined);
     const names = await options.tables.list(options.member);
@@ -119,7 +119,7 @@ export class StoreDirectory {
   }
 
   /**
-   * Opens the store in use, or creates it. Rejects with DataDirectoryError or BackendDamagedError, and leaves nothing
+   * Opens the store in use, or creates it. Rejects with DataDirectoryError or BackendCorruptError, and leaves nothing
    * open then.
    */
   async open(): Promise<DurableBackend> {
@@ -129,7 +129,7 @@ export class StoreDirectory {
   }
 
   /**
-   * Writes a snapshot into a new directory and opens it. Rejects with SnapshotDamagedError, SnapshotRefusedError,
+   * Writes a snapshot into a new directory and opens it. Rejects with SnapshotCorruptError, SnapshotRejectedError,
    * DataDirectoryError (another format), or an error of `chunks` or of the disk, and leaves nothing behind then.
    */
   stage(chunks: AsyncIterable<Bytes>): Promise<StagedSnapshot> {
@@ -172,7 +172,7 @@ export class StoreDirectory {
   /** `make` makes the table in a new directory and opens it. */
   async #stage(make: (path: string) => Promise<OrderedTable>): Promise<StagedSnapshot> {
     if (this.#staged.size >= SNAPSHOTS_STAGED_MAX) {
-      throw new SnapshotRefusedError(`${SNAPSHOTS_STAGED_MAX} snapshots are being received already`);
+      throw new SnapshotRejectedError(`${SNAPSHOTS_STAGED_MAX} snapshots are being received already`);
     }
     const { disk, member } = this.#options;
     const name = `${FIRST}-${++this.#number}`;

@@ -12,7 +12,7 @@ import { WalFailedError, WalWriteError } from './wal-error.ts';
 
 /** Calls are added to a group up to this size; later calls wait for the next group. A single call may be larger. */
 const GROUP_BYTES_MAX = 8 * 1024 * 1024;
-/** All waiting data. Beyond it calls are refused: the caller is too far ahead of the disk. */
+/** All waiting data. Beyond it calls are rejected: the caller is too far ahead of the disk. */
 const QUEUE_BYTES_MAX = 512 * 1024 * 1024;
 
 /** A call of append, markSnapshot or resetTo. */
@@ -57,7 +57,7 @@ export interface WalQueueOptions {
   readonly syncedIndex: () => number;
 }
 
-export class WalQueue {
+export class GroupCommit {
   readonly #options: WalQueueOptions;
   /** At most half a file: a group that is larger than a file needs space that was not reserved. */
   readonly #groupBytesMax: number;

@@ -9,25 +9,25 @@
  *     torn     ... seal | 0 0 0 record seal | 0 0               the sector with the record's beginning was not written
  *     torn     ... seal | record bad 0 0 0                      nothing was written behind some place in the bad record
  *     torn     ... seal | record bad 0 0 0 record seal | 0 0    the bad record contains a sector of zeros
- *     damaged  ... seal | record bad record seal | record       a record follows the group's seal: the group was synced
- *     damaged  ... seal | record bad record seal | 0 0 0        all of the bad record was written, and yet it is bad
+ *     corrupt  ... seal | record bad record seal | record       a record follows the group's seal: the group was synced
+ *     corrupt  ... seal | record bad record seal | 0 0 0        all of the bad record was written, and yet it is bad
  *
  * Two cases cannot be told from the bytes. A synced group and all behind it may have become zeros. Or the bad record's
  * length has changed as well, and no seal is left. Such an end is cut and reported. If the store's applied index is
- * beyond the log's end, it reveals the loss. For the same reason a log is damaged if it ends before the commit index in
+ * beyond the log's end, it reveals the loss. For the same reason a log is corrupt if it ends before the commit index in
  * its own hard state, or if its last file says that another one follows.
  */
 
 import type { Bytes } from '../../base/index.ts';
 import { findSeal, type WalRead } from '../../codec/index.ts';
 import type { DiskFile } from '../disk/disk.ts';
-import { WalDamagedError } from './wal-error.ts';
+import { WalCorruptError } from './wal-error.ts';
 
 const SECTOR_BYTES = 512;
 /** The end of a file is looked at in pieces of this size. */
-const PIECE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 const BLOCK_BYTES = 4096;
-const ZEROS: Bytes = new Uint8Array(PIECE_BYTES);
+const ZEROS: Bytes = new Uint8Array(CHUNK_BYTES);
 
 /** A torn write at the log's end, which was or must be cut off. It was not acknowledged. */
 export interface WalCut {
@@ -43,7 +43,7 @@ export type InvalidRecord = Exclude<WalRead, { kind: 'record' }>;
 
 /**
  * What was torn at the end of `file`, whose records are valid up to `at`, where `read` was found. Undefined if the end
- * is clean. Throws WalDamagedError.
+ * is clean. Throws WalCorruptError.
  */
 export function judgeEnd(file: Bytes, at: number, read: InvalidRecord, path: string): WalCut | undefined {
   const written = writtenBytes(file);
@@ -51,13 +51,13 @@ export function judgeEnd(file: Bytes, at: number, read: InvalidRecord, path: str
   const reason = read.kind === 'bad' ? read.reason : 'nothing is written there, but there is behind it';
   const seal = findSeal(file, at);
   if (seal !== undefined && written > seal.end) {
-    throw new WalDamagedError(path, at, `${reason}; records that were written later follow`);
+    throw new WalCorruptError(path, at, `${reason}; records that were written later follow`);
   }
   const isTorn =
     read.kind === 'unwritten' ||
     (seal === undefined && written <= read.end) ||
     hasUnwrittenSector(file, at, read.end, seal?.offset ?? file.length);
-  if (!isTorn) throw new WalDamagedError(path, at, `${reason}, although all of it was written`);
+  if (!isTorn) throw new WalCorruptError(path, at, `${reason}, although all of it was written`);
   return { file: path, offset: at, bytes: written - at, reason };
 }
 
@@ -66,15 +66,15 @@ export function judgeEnd(file: Bytes, at: number, read: InvalidRecord, path: str
  * be seen. Most of the current file is zeros, and to load them takes longer than to read the records.
  */
 export async function bytesToRead(file: DiskFile, fileBytes: number): Promise<number> {
-  const piece = new Uint8Array(PIECE_BYTES);
+  const piece = new Uint8Array(CHUNK_BYTES);
   let end = fileBytes;
   while (end > 0) {
-    const at = Math.max(0, end - PIECE_BYTES);
+    const at = Math.max(0, end - CHUNK_BYTES);
     const read = await file.read(piece.subarray(0, end - at), at);
     if (!isZero(piece.subarray(0, read))) break;
     end = at;
   }
-  return Math.min(fileBytes, end + PIECE_BYTES);
+  return Math.min(fileBytes, end + CHUNK_BYTES);
 }
 
 /** The file's length up to its last byte that is not zero. */
@@ -89,7 +89,7 @@ function writtenBytes(file: Bytes): number {
   return end;
 }
 
-/** `bytes` are at most PIECE_BYTES. In a process that has just started, a loop over a megabyte takes 20 ms. */
+/** `bytes` are at most CHUNK_BYTES. In a process that has just started, a loop over a megabyte takes 20 ms. */
 function isZero(bytes: Bytes): boolean {
   return Buffer.compare(bytes, ZEROS.subarray(0, bytes.length)) === 0;
 }

@@ -6,9 +6,9 @@ const REMEDY =
   'What it held was acknowledged and cannot be read any more. Restore the data directory from a backup; or, in a cluster, ' +
   'remove the member, delete its data directory and add it again.';
 
-/** The log on disk is damaged. Nothing was changed. The member must not start. */
-export class WalDamagedError extends Error {
-  override readonly name = 'WalDamagedError';
+/** The log on disk is corrupt. Nothing was changed. The member must not start. */
+export class WalCorruptError extends Error {
+  override readonly name = 'WalCorruptError';
   /** The path of the file, and the first byte in doubt. */
   readonly file: string;
   readonly offset: number;

@@ -4,7 +4,7 @@
  * Records are read from the first file on, up to the first one that is invalid: its length word is zero, or its form or
  * CRC is wrong. In every file but the last, that place must be the end of the log. This can be checked, because the
  * next file begins with the value of the CRC chain: if it is the value reached here, nothing is missing. Otherwise the
- * log is damaged. wal-end.ts judges the end of the last file.
+ * log is corrupt. wal-end.ts judges the end of the last file.
  *
  * A file may begin with another entry than the one after the last, if a snapshot has replaced the log. Its header then
  * has the snapshot's mark, and all entries before the file are void.
@@ -27,7 +27,7 @@ import {
 } from '../../codec/index.ts';
 import type { Disk } from '../disk/disk.ts';
 import { bytesToRead, type InvalidRecord, judgeEnd, type WalCut } from './wal-end.ts';
-import { WalDamagedError } from './wal-error.ts';
+import { WalCorruptError } from './wal-error.ts';
 import { parseSegmentFileName, type SegmentName } from './wal-segment.ts';
 
 /** Bytes parsed in one turn of the event loop. */
@@ -75,7 +75,7 @@ interface Stop {
 export const EMPTY_HARD_STATE: HardState = { term: 0, vote: 0n, commit: 0 };
 export const EMPTY_SNAPSHOT_MARK: SnapshotMark = { index: 0, term: 0, confState: EMPTY_BYTES };
 
-/** Reads all segments in `directory`. Changes nothing. Throws WalDamagedError. */
+/** Reads all segments in `directory`. Changes nothing. Throws WalCorruptError. */
 export async function readWal(disk: Disk, directory: string): Promise<WalContents> {
   const segments = segmentsOf(await disk.list(directory), directory);
   const reader = new WalReader(directory);
@@ -98,11 +98,11 @@ function segmentsOf(fileNames: readonly string[], directory: string): Segment[] 
     const path = `${directory}/${fileName}`;
     const before = segments.at(-1);
     if (before !== undefined && name.sequence !== before.sequence + 1) {
-      throw new WalDamagedError(path, 0, `the file with sequence number ${before.sequence + 1} is missing before it`);
+      throw new WalCorruptError(path, 0, `the file with sequence number ${before.sequence + 1} is missing before it`);
     }
     segments.push({ ...name, path, maxIndex: 0 });
   }
-  if (segments.length === 0) throw new WalDamagedError(directory, 0, 'there is no file of the log');
+  if (segments.length === 0) throw new WalCorruptError(directory, 0, 'there is no file of the log');
   return segments;
 }
 
@@ -147,16 +147,16 @@ class WalReader {
   contents(segments: readonly Segment[]): WalContents {
     const { path, offset } = this.#stop ?? { path: this.#directory, offset: 0 };
     if (this.#nextSequence !== undefined) {
-      throw new WalDamagedError(path, offset, `the next file, with sequence number ${this.#nextSequence}, is missing`);
+      throw new WalCorruptError(path, offset, `the next file, with sequence number ${this.#nextSequence}, is missing`);
     }
     const lastIndex = this.#lastIndex;
     if (this.#hardState.commit > lastIndex) {
       const reason = `the log ends with entry ${lastIndex}, but entry ${this.#hardState.commit} was committed`;
-      throw new WalDamagedError(path, offset, reason);
+      throw new WalCorruptError(path, offset, reason);
     }
     if (this.#mark.index < this.#base) {
       const reason = `the entries from ${this.#mark.index + 1} to ${this.#base} are missing before it`;
-      throw new WalDamagedError(segments[0]?.path ?? path, 0, reason);
+      throw new WalCorruptError(segments[0]?.path ?? path, 0, reason);
     }
     assert(this.#metadata !== undefined, 'every segment that was read has metadata');
     for (const segment of segments) if (segment.sequence < this.#anewSequence) segment.maxIndex = 0;
@@ -197,10 +197,10 @@ class WalReader {
   #open(segment: Segment): void {
     const opening = readWalRecord(this.#file, 0);
     if (opening.kind !== 'record' || opening.type !== 'crc' || opening.data.length > 0) {
-      throw new WalDamagedError(segment.path, 0, 'it does not begin as a file of the log does');
+      throw new WalCorruptError(segment.path, 0, 'it does not begin as a file of the log does');
     }
     const stop = this.#stop;
-    if (stop !== undefined && opening.crc !== this.#crc) throw new WalDamagedError(stop.path, stop.offset, stop.reason);
+    if (stop !== undefined && opening.crc !== this.#crc) throw new WalCorruptError(stop.path, stop.offset, stop.reason);
     if (stop === undefined) this.#base = Math.max(0, segment.firstIndex - 1);
     this.#crc = opening.crc;
     this.#position = opening.end;
@@ -211,24 +211,24 @@ class WalReader {
     const metadata =
       record.kind === 'record' && record.type === 'metadata' ? decodeWalMetadata(record.data) : undefined;
     if (record.kind !== 'record' || metadata === undefined || quickCrc32c(record.data, this.#crc) !== record.crc) {
-      throw new WalDamagedError(segment.path, this.#position, 'it does not say whose log it is');
+      throw new WalCorruptError(segment.path, this.#position, 'it does not say whose log it is');
     }
     if (this.#metadataBytes !== undefined && !equalBytes(record.data, this.#metadataBytes)) {
-      throw new WalDamagedError(segment.path, this.#position, 'it is from the log of another member');
+      throw new WalCorruptError(segment.path, this.#position, 'it is from the log of another member');
     }
     this.#metadata = metadata;
     this.#metadataBytes = record.data.slice();
     this.#crc = record.crc;
     this.#position = record.end;
-    if (stop !== undefined && segment.firstIndex !== this.#lastIndex + 1) this.#beginAnew(segment);
+    if (stop !== undefined && segment.firstIndex !== this.#lastIndex + 1) this.#restart(segment);
   }
 
   /** Drops all entries so far if the header says so. The header's CRC is checked when it is read as a record. */
-  #beginAnew(segment: Segment): void {
+  #restart(segment: Segment): void {
     const before = segment.firstIndex - 1;
     if (headerMark(this.#file, this.#position)?.index !== before) {
       const reason = `its name says entry ${segment.firstIndex}, but entry ${this.#lastIndex + 1} is next`;
-      throw new WalDamagedError(segment.path, 0, reason);
+      throw new WalCorruptError(segment.path, 0, reason);
     }
     this.#base = before;
     this.#entries = [];
@@ -301,7 +301,7 @@ class WalReader {
   #takeEntry(entry: Entry, segment: Segment): void {
     if (entry.index > this.#lastIndex + 1) {
       const reason = `entry ${entry.index} follows entry ${this.#lastIndex}`;
-      throw new WalDamagedError(segment.path, this.#position, reason);
+      throw new WalCorruptError(segment.path, this.#position, reason);
     }
     if (entry.index <= this.#base) {
       this.#base = entry.index - 1;

@@ -8,7 +8,7 @@
  * The next segment is filled in advance, in slices, while the current one is in use. A segment that is not needed any
  * longer becomes the next spare, so a log of steady size takes no new space. It is filled with zeros like a new one,
  * although overwriting the old records would save half of the device's work. This way no old record can appear behind a
- * new one, and an unwritten sector can be told from a damaged one.
+ * new one, and an unwritten sector can be told from a corrupt one.
  *
  *     0000000000000004-00000000000012d6.wal    sequence 4, first entry 4822, in use
  *     spare-1.tmp                              being filled; readers ignore it, and the next start removes it
@@ -72,11 +72,11 @@ export interface SpareOptions {
 
 /** An attempt may fill what is left of a user's quota before it frees it again, so attempts must be rare. */
 export const SPARE_RETRY_MS = 5000;
-/** Filling a file takes a tenth of a second of processor time, which a start needs itself. */
+/** Filling a file takes a tenth of a second of CPU time, which a start needs itself. */
 const SPARE_LATER_MS = 1000;
 
-class NoRoomError extends Error {
-  override readonly name = 'NoRoomError';
+class DiskFullError extends Error {
+  override readonly name = 'DiskFullError';
   readonly code = 'ENOSPC';
 
   constructor() {
@@ -122,7 +122,7 @@ export class SpareSegments {
 
   /**
    * The same for a process that has just started: not at once, unless the disk may be full. That must be known, because
-   * writes are refused then.
+   * writes are rejected then.
    */
   async prepareLater(): Promise<void> {
     const freeBytes = await this.#disk.freeBytes(this.#directory);
@@ -229,7 +229,7 @@ export class SpareSegments {
     return `${this.#directory}/spare-${this.#made++}.tmp`;
   }
 
-  /** While writes are refused for lack of a spare, it is made at full speed. */
+  /** While writes are rejected for lack of a spare, it is made at full speed. */
   #newPace(): Pace {
     this.#pace = new Pace(this.#isShort ? undefined : this.#options.clock);
     return this.#pace;
@@ -263,7 +263,7 @@ export class SpareSegments {
       if (sizeBytes > bytes) await file.truncate(bytes);
       const freeBytes = await this.#disk.freeBytes(this.#directory);
       // Otherwise the store would find the disk full, too, until this attempt has failed.
-      if (freeBytes < bytes - sizeBytes) throw new NoRoomError();
+      if (freeBytes < bytes - sizeBytes) throw new DiskFullError();
       if (freeBytes < PLENTY_BYTES) pace.demand(1);
       await fillWithZeros(file, 0, bytes, pace);
       return { file, path, bytes };

@@ -32,7 +32,7 @@ import {
   walRecordBytesMax,
 } from '../../codec/index.ts';
 import { type Disk, type DiskFile, isOutOfSpace } from '../disk/disk.ts';
-import { type WalCall, type WalGroup, WalQueue } from './group-commit.ts';
+import { GroupCommit, type WalCall, type WalGroup } from './group-commit.ts';
 import { HARD_STATE_BYTES_MAX, makeDurable, writeHeader, writeSeal } from './wal-bounds.ts';
 import type { WalCut } from './wal-end.ts';
 import { WalWriteError } from './wal-error.ts';
@@ -111,7 +111,7 @@ export class Wal {
   #hardState: HardState;
   #mark: SnapshotMark;
 
-  readonly #queue: WalQueue;
+  readonly #queue: GroupCommit;
   #releasing: Promise<void> = Promise.resolve();
   #closed = false;
   #isPatient = true;
@@ -134,7 +134,7 @@ export class Wal {
     this.#crc = state.crc;
     this.#position = state.position;
     this.#fileBytes = state.fileBytes;
-    this.#queue = new WalQueue({
+    this.#queue = new GroupCommit({
       segmentBytes: this.#segmentBytes,
       commit: (group) => this.#commit(group),
       syncedIndex: () => this.#lastIndex,
@@ -172,7 +172,7 @@ export class Wal {
   }
 
   /**
-   * Reads the log, cuts off a torn write and prepares to append. Rejects with WalDamagedError, having changed nothing.
+   * Reads the log, cuts off a torn write and prepares to append. Rejects with WalCorruptError, having changed nothing.
    */
   static async open(disk: Disk, directory: string, options: WalOptions = {}): Promise<RecoveredWal> {
     const contents = await readWal(disk, directory);

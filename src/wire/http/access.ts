@@ -12,7 +12,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
-import { type HttpAnswer, plainError } from './route.ts';
+import { type HttpResponse, plainError } from './route.ts';
 
 const CORS_HEADERS: Readonly<Record<string, string>> = {
   'Access-Control-Allow-Headers': 'accept, content-type, authorization',
@@ -49,7 +49,7 @@ export class HttpAccess {
   }
 
   /** The answer to a request that must not pass; undefined if it may. */
-  refusal(headers: IncomingHttpHeaders, path: string, isSecure: boolean): HttpAnswer | undefined {
+  rejection(headers: IncomingHttpHeaders, path: string, isSecure: boolean): HttpResponse | undefined {
     const { host = '', origin } = headers;
     if (!isSecure && !this.#isCalledRight(headers, path)) {
       const hint = 'if it should be, add the name to --host-whitelist, or use TLS';

@@ -3,7 +3,7 @@
  * servers do. Status 307 makes a client repeat the method and the body.
  */
 
-import type { HttpAnswer } from './route.ts';
+import type { HttpResponse } from './route.ts';
 
 /** '//v3/./kv/range' -> '/v3/kv/range'. A slash at the end stays. */
 export function cleanPath(path: string): string {
@@ -16,7 +16,7 @@ export function cleanPath(path: string): string {
   return `/${names.join('/')}${path.endsWith('/') && names.length > 0 ? '/' : ''}`;
 }
 
-export function redirect(path: string, query: string): HttpAnswer {
+export function redirect(path: string, query: string): HttpResponse {
   // Browsers read a backslash as a slash, and two slashes at the beginning as the name of another server.
   const safe = path.replaceAll('\\', '%5C');
   return { status: 307, headers: { Location: query === '' ? safe : `${safe}?${query}` }, body: '' };

@@ -1,7 +1,7 @@
 /** Compresses long answers for clients that take gzip: Prometheus gets 187 kB of metrics as 13 kB. */
 
 import { promisify } from 'node:util';
-import type { HttpAnswer } from './route.ts';
+import type { HttpResponse } from './route.ts';
 
 export interface SentAnswer {
   readonly status: number;
@@ -15,7 +15,7 @@ const BYTES_MIN = 8 * 1024;
 const LEVEL = 1;
 
 /** Runs in Node's thread pool. `accepted` is the request's Accept-Encoding. */
-export async function compressed(answer: Required<HttpAnswer>, accepted = ''): Promise<SentAnswer> {
+export async function compressed(answer: Required<HttpResponse>, accepted = ''): Promise<SentAnswer> {
   if (answer.body.length < BYTES_MIN || !/\bgzip\b(?!\s*;\s*q=0(?:\.0*)?\s*(?:,|$))/i.test(accepted)) return answer;
   // Loaded only here: few members are asked for so much.
   const { gzip } = process.getBuiltinModule('node:zlib');

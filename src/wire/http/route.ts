@@ -7,19 +7,19 @@ export interface HttpRequest {
   readonly query: URLSearchParams;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: string;
 }
 
-export type HttpHandler = (request: HttpRequest) => HttpAnswer | Promise<HttpAnswer>;
+export type HttpHandler = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>;
 
 /** Handlers by path. The whole path must match. */
 export type HttpRoutes = ReadonlyMap<string, HttpHandler>;
 
 /** An error in plain text, worded and ended as Go's net/http does, because scripts for etcd read it. */
-export function plainError(status: number, text: string, headers: Readonly<Record<string, string>> = {}): HttpAnswer {
+export function plainError(status: number, text: string, headers: Readonly<Record<string, string>> = {}): HttpResponse {
   return {
     status,
     headers: { ...headers, 'Content-Type': 'text/plain; charset=utf-8', 'X-Content-Type-Options': 'nosniff' },

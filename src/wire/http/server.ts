@@ -12,7 +12,7 @@ import { HttpAccess } from './access.ts';
 import { cleanPath, redirect } from './clean-path.ts';
 import { compressed } from './compressed.ts';
 import { type ExchangeHandler, NodeExchange, splitUrl } from './exchange.ts';
-import { type HttpAnswer, type HttpRoutes, plainError } from './route.ts';
+import { type HttpResponse, type HttpRoutes, plainError } from './route.ts';
 
 /** An import of node:http would also load Node's WebSocket client from release 22 on: 90 ms and 3 MB. */
 const { createServer } = process.getBuiltinModule('node:http');
@@ -40,7 +40,7 @@ export interface HttpServerOptions {
   /** What it shares with other servers of the process; without it, it has its own. */
   readonly held?: HeldBytes | undefined;
   /** Answers a path that has no route, or not for this method. Default: 404 and 405 in plain text. */
-  readonly missing?: ((path: string) => HttpAnswer | undefined) | undefined;
+  readonly missing?: ((path: string) => HttpResponse | undefined) | undefined;
   /** Hears of errors that handlers throw, of which the client sees status 500 only. */
   readonly onError: (path: string, error: unknown) => void;
   readonly headerMsMax?: number;
@@ -104,12 +104,12 @@ export class HttpServer {
     this.#busy.add(socket);
     response.once('close', () => this.#busy.delete(socket));
     const held = present(this.#holders.get(socket), 'what is held for a connection');
-    const refusal = this.#access.refusal(request.headers, request.url ?? '', socket instanceof TLSSocket);
-    const cors = refusal === undefined ? this.#access.headersFor(request.headers.origin) : {};
-    if (refusal === undefined && this.#exchange(request, response, held, cors)) return;
+    const rejection = this.#access.rejection(request.headers, request.url ?? '', socket instanceof TLSSocket);
+    const cors = rejection === undefined ? this.#access.headersFor(request.headers.origin) : {};
+    if (rejection === undefined && this.#exchange(request, response, held, cors)) return;
     // Nothing else takes a body; one that comes must not block the connection.
     request.resume();
-    const answer = refusal ?? (await this.#route(request.method ?? '', request.url ?? ''));
+    const answer = rejection ?? (await this.#route(request.method ?? '', request.url ?? ''));
     const { status, headers, body } = await compressed(
       whole(answer, cors),
       request.headers['accept-encoding']?.toString(),
@@ -157,7 +157,7 @@ export class HttpServer {
    * The answer over HTTP/2. Never rejects. A client that can do both repeats it over HTTP/1 if it must: also where it
    * depends on headers.
    */
-  async answerHttp2(method: string, url: string): Promise<HttpAnswer | 'http1Only'> {
+  async serveHttp2(method: string, url: string): Promise<HttpResponse | 'http1Only'> {
     const [path] = splitUrl(url);
     if (this.#access.isRestricted || this.#options.site?.(path) !== undefined) return 'http1Only';
     if (method === 'POST' && this.#options.exchanges?.has(path) === true) return 'http1Only';
@@ -165,7 +165,7 @@ export class HttpServer {
   }
 
   /** Never rejects. */
-  async #route(method: string, url: string): Promise<HttpAnswer> {
+  async #route(method: string, url: string): Promise<HttpResponse> {
     const [path, query] = splitUrl(url);
     if (method === 'OPTIONS') return { status: 200, body: '' };
     const clean = cleanPath(path);
@@ -191,6 +191,9 @@ export class HttpServer {
 }
 
 /** An answer with all its headers, whatever it goes over. */
-function whole({ status, headers, body }: HttpAnswer, more: Readonly<Record<string, string>>): Required<HttpAnswer> {
+function whole(
+  { status, headers, body }: HttpResponse,
+  more: Readonly<Record<string, string>>,
+): Required<HttpResponse> {
   return { status, headers: { ...more, ...headers, 'Content-Length': String(Buffer.byteLength(body)) }, body };
 }

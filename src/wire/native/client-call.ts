@@ -27,7 +27,7 @@ export interface CallListener {
 /** What a call needs of its connection. */
 export interface CallHost {
   readonly transmitter: Transmitter;
-  readonly answerBytesMax: number;
+  readonly responseBytesMax: number;
   /** The call is over. */
   left(call: ClientCall): void;
 }
@@ -52,7 +52,7 @@ export class ClientCall implements Sender {
     this.id = id;
     this.#host = host;
     this.#listener = listener;
-    this.#reader = new MessageReader(host.answerBytesMax);
+    this.#reader = new MessageReader(host.responseBytesMax);
     this.#sendWindow = sendWindow;
   }
 

@@ -29,7 +29,7 @@ import { HeaderDecoder } from './header-decoder.ts';
 import { Keepalive } from './keepalive.ts';
 import { CONNECTION_WINDOW_BYTES, HEADER_LIST_BYTES_MAX } from './limits.ts';
 import { headersFrame } from './response-headers.ts';
-import { answerStatus, NO_STATUS } from './response-status.ts';
+import { NO_STATUS, responseStatus } from './response-status.ts';
 import { clientSettings, INITIAL_SETTINGS, settingsAfter, windowAdded } from './settings.ts';
 import { Transmitter } from './transmitter.ts';
 import { Turn } from './turn.ts';
@@ -41,7 +41,7 @@ export interface ClientConnectionOptions {
   /** The host and port by which the server is called. */
   readonly authority: string;
   readonly clock: Clock;
-  readonly answerBytesMax: number;
+  readonly responseBytesMax: number;
   /**
    * After this silence the server gets a PING, or the connection is closed if no call is open; and how long the answer
    * may take.
@@ -65,7 +65,7 @@ const PING_PAYLOAD: Buffer = Buffer.from('hereyet?');
 
 export class ClientConnection implements FrameSink, CallHost {
   readonly transmitter: Transmitter;
-  readonly answerBytesMax: number;
+  readonly responseBytesMax: number;
   /** A client's connection never pauses its parser, because answers take little time. */
   readonly isHeld = false;
   readonly #options: ClientConnectionOptions;
@@ -89,7 +89,7 @@ export class ClientConnection implements FrameSink, CallHost {
   constructor(options: ClientConnectionOptions) {
     const { socket, clock } = options;
     this.#options = options;
-    this.answerBytesMax = options.answerBytesMax;
+    this.responseBytesMax = options.responseBytesMax;
     this.#nextId = options.firstStreamId ?? 1;
     const held = new HeldBytes().open(() => this.#fail('too much is waiting to be read'));
     this.transmitter = new Transmitter(socket, new Turn(clock), held, (error) => this.#fail(String(error)));
@@ -234,7 +234,7 @@ export class ClientConnection implements FrameSink, CallHost {
       throw new ConnectionError(ErrorCode.enhanceYourCalm, 'headers that do not fit into a frame');
     }
     const fields = this.#decoder.decode(headerBlockIn(flags, streamId, payload));
-    const status = answerStatus(fields, (flags & FrameFlag.endStream) !== 0);
+    const status = responseStatus(fields, (flags & FrameFlag.endStream) !== 0);
     if (status !== undefined) this.#calls.get(streamId)?.over(status);
   }
 

@@ -15,7 +15,7 @@ import type { Duplex } from 'node:stream';
 import { type Bytes, type Clock, Status, type Timer } from '../../base/index.ts';
 import type { HeldBytes, Holder } from '../held-bytes.ts';
 import type { CallStatus, Method } from '../port.ts';
-import type { AnswerHttp } from '../server.ts';
+import type { ServeHttp } from '../server.ts';
 import { readDirectly } from './direct-socket.ts';
 import {
   ConnectionError,
@@ -36,7 +36,7 @@ import * as limits from './limits.ts';
 import { PingPolicy } from './ping-policy.ts';
 import { type HttpHead, type NoHead, type RequestHead, RequestHeads } from './request-head.ts';
 import { ResetPolicy } from './reset-policy.ts';
-import { httpRefusal, trailersOnly } from './response-headers.ts';
+import { httpRejection, trailersOnly } from './response-headers.ts';
 import { INITIAL_SETTINGS, ownSettings, settingsAfter, windowAdded } from './settings.ts';
 import { type Route, Stream } from './stream.ts';
 import type { CallStream, OpenStream, StreamHost } from './stream-host.ts';
@@ -62,7 +62,7 @@ export interface ConnectionContext {
   readonly keepaliveTimeoutMs: number;
   readonly clientPingMinMs: number;
   readonly routes: ReadonlyMap<string, Route>;
-  readonly http: AnswerHttp | undefined;
+  readonly http: ServeHttp | undefined;
   readonly held: HeldBytes;
   /** Called for a bug of the server, which ends only the connection where it showed. */
   readonly onError: (error: unknown) => void;
@@ -335,9 +335,9 @@ export class Connection implements FrameSink, StreamHost, Resumable {
       return this.#turnAway(streamId);
     }
     if ('http' in head) return this.#beginHttp(streamId, isEndOfStream, head.http);
-    if ('httpStatus' in head) return this.#refuse(streamId, isEndOfStream, httpRefusal(head.httpStatus));
+    if ('httpStatus' in head) return this.#refuse(streamId, isEndOfStream, httpRejection(head.httpStatus));
     const route = this.#context.routes.get(head.path);
-    if (head.refusal !== undefined) return this.#refuse(streamId, isEndOfStream, trailersOnly(head.refusal));
+    if (head.rejection !== undefined) return this.#refuse(streamId, isEndOfStream, trailersOnly(head.rejection));
     if (route === undefined) return this.#refuse(streamId, isEndOfStream, trailersOnly(unknownMethod(head.path)));
     const stream = new Stream(this, streamId, route, head, this.#peerSettings.streamWindow);
     this.#streams.add(stream, head.contentLength);
@@ -348,7 +348,7 @@ export class Connection implements FrameSink, StreamHost, Resumable {
 
   #beginHttp(streamId: number, isEndOfStream: boolean, { method, url, contentLength }: HttpHead): void {
     const { http } = this.#context;
-    if (http === undefined) return this.#refuse(streamId, isEndOfStream, httpRefusal(415));
+    if (http === undefined) return this.#refuse(streamId, isEndOfStream, httpRejection(415));
     if (this.#httpStreams >= limits.HTTP_STREAMS_MAX) return this.#turnAway(streamId);
     this.#httpStreams++;
     const stream = new HttpStream(this, streamId, this.#peerSettings.streamWindow);
@@ -366,7 +366,7 @@ export class Connection implements FrameSink, StreamHost, Resumable {
     return undefined;
   }
 
-  /** Refuses a stream because too many are open. The client may try again. */
+  /** Rejects a stream because too many are open. The client may try again. */
   #turnAway(streamId: number): void {
     this.#resets.answered();
     this.transmitter.resetStream(streamId, ErrorCode.refusedStream);

@@ -6,7 +6,7 @@
  *     server                                              HEADERS, DATA as far as the windows allow, END_STREAM
  */
 
-import type { HttpAnswer } from '../http/route.ts';
+import type { HttpResponse } from '../http/route.ts';
 import { END_OF_STREAM, WINDOW_BYTES_MAX } from './frame.ts';
 import { STREAM_WINDOW_BYTES, TURN_BYTES_MAX } from './limits.ts';
 import { httpHeaders } from './response-headers.ts';
@@ -38,7 +38,7 @@ export class HttpStream implements OpenStream, Sender {
   }
 
   /** Sets the answer. To be called once. */
-  answer({ status, headers = {}, body }: HttpAnswer, isBodyWanted: boolean): void {
+  answer({ status, headers = {}, body }: HttpResponse, isBodyWanted: boolean): void {
     if (this.#isOver) return;
     this.#headers = httpHeaders(status, headers);
     this.#rest = Buffer.from(isBodyWanted ? body : '');

@@ -16,13 +16,13 @@ export const HEADER_BLOCK_BYTES_MAX: number = 64 * 1024;
 export const CONTINUATIONS_MAX = 32;
 
 /**
- * Open calls on a connection, whatever the options allow. The client is told. A call beyond it is refused and may be
+ * Open calls on a connection, whatever the options allow. The client is told. A call beyond it is rejected and may be
  * tried again.
  */
 export const STREAMS_MAX = 1_000_000;
 
 /**
- * Plain HTTP requests on a connection whose answers are being made. One beyond it is refused and may be tried again.
+ * Plain HTTP requests on a connection whose answers are being made. One beyond it is rejected and may be tried again.
  */
 export const HTTP_STREAMS_MAX = 100;
 

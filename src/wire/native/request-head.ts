@@ -25,7 +25,7 @@ export interface RequestHead {
   /** The announced length of the content, if any. */
   readonly contentLength: number | undefined;
   /** The status for a call that cannot be served. */
-  readonly refusal: CallStatus | undefined;
+  readonly rejection: CallStatus | undefined;
 }
 
 /** A request that is not gRPC. */
@@ -144,18 +144,18 @@ function metadataOf(headers: ReadonlyMap<string, string>): ReadonlyMap<string, s
   return metadata.size === 0 ? NO_METADATA : metadata;
 }
 
-function gRpcOf(headers: ReadonlyMap<string, string>): Pick<RequestHead, 'timeoutMs' | 'isGzip' | 'refusal'> {
+function gRpcOf(headers: ReadonlyMap<string, string>): Pick<RequestHead, 'timeoutMs' | 'isGzip' | 'rejection'> {
   const timeout = headers.get('grpc-timeout');
   const encoding = headers.get('grpc-encoding') ?? 'identity';
   const timeoutMs = timeout === undefined ? undefined : timeoutMsOf(timeout);
-  let refusal: CallStatus | undefined;
+  let rejection: CallStatus | undefined;
   if (timeout !== undefined && timeoutMs === undefined) {
-    refusal = { code: Status.internal, message: `malformed grpc-timeout: ${timeout}` };
+    rejection = { code: Status.internal, message: `malformed grpc-timeout: ${timeout}` };
   } else if (encoding !== 'identity' && encoding !== 'gzip') {
-    refusal = {
+    rejection = {
       code: Status.unimplemented,
       message: `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`,
     };
   }
-  return { timeoutMs, isGzip: encoding === 'gzip', refusal };
+  return { timeoutMs, isGzip: encoding === 'gzip', rejection };
 }

@@ -5,7 +5,7 @@
  *     headers        :status 200, content-type, grpc-accept-encoding                first
  *     trailers       grpc-status, grpc-message                                      last
  *     trailers only  both in one                                                    an error before any message
- *     refusal        :status 415                                                    the request is not gRPC
+ *     rejection        :status 415                                                    the request is not gRPC
  *     http           :status 200, content-type, ...                                 the answer to a plain HTTP request
  *
  * Fields are literals that the client does not store (RFC 7541, 6.2.2), so a block means the same on every connection
@@ -48,7 +48,7 @@ export function trailersOnly(status: CallStatus): Buffer {
 }
 
 /** For a request that is not gRPC. */
-export function httpRefusal(httpStatus: number): Buffer {
+export function httpRejection(httpStatus: number): Buffer {
   return headersFrame([[':status', String(httpStatus)]], true);
 }
 

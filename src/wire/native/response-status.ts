@@ -13,7 +13,7 @@ export const NO_STATUS: CallStatus = {
 };
 
 /** Undefined if the answer has only begun. `fields` is undefined if the headers were too large. */
-export function answerStatus(fields: readonly HeaderField[] | undefined, isEnd: boolean): CallStatus | undefined {
+export function responseStatus(fields: readonly HeaderField[] | undefined, isEnd: boolean): CallStatus | undefined {
   if (fields === undefined) return { code: Status.internal, message: 'an answer with too many headers' };
   const headers = new Map(fields.map(({ name, value }) => [name, value]));
   const http = headers.get(':status') ?? '200';

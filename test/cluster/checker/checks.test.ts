@@ -82,7 +82,7 @@ describe('writes', () => {
     ]);
   });
 
-  test('a write that was refused and is there', () => {
+  test('a write that was rejected and is there', () => {
     const operations = good.map((operation) => (operation.kind === 'put' ? refused(operation) : operation));
     expect(texts(checkWrites(operations, log))).toEqual(['1 was refused, and is there at revision 2']);
   });

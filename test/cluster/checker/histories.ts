@@ -63,7 +63,7 @@ export function unanswered<T extends Operation>(operation: T): T {
   return { ...operation, outcome: 'unknown', completedAt: Infinity, revision: 0 };
 }
 
-/** It was refused. */
+/** It was rejected. */
 export function refused<T extends Operation>(operation: T): T {
   return { ...operation, outcome: 'failed', completedAt: Infinity, revision: 0 };
 }

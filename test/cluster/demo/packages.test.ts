@@ -53,6 +53,6 @@ test('a package that is listed twice is returned twice', async () => {
   ]);
 });
 
-test('an endless stanza is refused', async () => {
+test('an endless stanza is rejected', async () => {
   await expect(parse(['x'.repeat(2 * 1024 * 1024)])).rejects.toThrow('no package index');
 });

@@ -77,7 +77,7 @@ test('the table of members has their roles', () => {
   expect(text).toContain('n1 -> n2: cut');
 });
 
-test('members that refuse an unauthenticated question are shown as guarded, with what to do', () => {
+test('members that reject an unauthenticated question are shown as guarded, with what to do', () => {
   const text = viewTable({ members: [member('n1', 'guarded')], leader: undefined, term: 0 }, []);
   expect(text).toContain('ETCDCTL_USER=name:password');
   expect(text).toMatch(/n1 .*guarded/);

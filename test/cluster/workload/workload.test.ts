@@ -13,7 +13,7 @@ describe('values', () => {
     expect(filled('w3-14').length).toBe(500);
   });
 
-  test('a damaged value belongs to no write', () => {
+  test('a corrupt value belongs to no write', () => {
     const whole = filled('w3-14');
     for (const damaged of [whole.slice(1), whole.slice(0, -1), `${whole}x`, whole.replace(/.$/, '#'), '']) {
       expect(nameIn(bytes(damaged))).toBe(damaged);

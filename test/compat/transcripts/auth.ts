@@ -1,6 +1,6 @@
 /**
- * Users, roles, and what they may: every refusal of the Auth service, then what each of several users may do with each
- * of several ranges.
+ * Users, roles, and what they may: every rejection of the Auth service, then what each of several users may do with
+ * each of several ranges.
  */
 
 import {

@@ -1,4 +1,4 @@
-/** Txn: comparisons, branches, what is refused, and what its own operations see of each other. */
+/** Txn: comparisons, branches, what is rejected, and what its own operations see of each other. */
 
 import {
   del,

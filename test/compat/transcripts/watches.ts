@@ -1,4 +1,4 @@
-/** Watch: making and ending watches, what they are told while they keep up, and what is refused. */
+/** Watch: making and ending watches, what they are told while they keep up, and what is rejected. */
 
 import {
   cancel,

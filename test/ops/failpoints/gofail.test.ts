@@ -46,7 +46,7 @@ test('several at once', async () => {
   expect((await ask('PUT', '/failpoints', 'nowhere=off')).status).toBe(400);
 });
 
-test('invalid requests are refused, and change nothing', async () => {
+test('invalid requests are rejected, and change nothing', async () => {
   for (const method of ['GET', 'PUT', 'DELETE']) {
     const body = method === 'PUT' ? 'off' : undefined;
     expect((await ask(method, '/nowhere', body)).status).toBe(404);

@@ -25,7 +25,7 @@ const key = Buffer.from('secret');
 const leader = { name: key, key, rev: 1, lease: 7 };
 
 /**
- * Requests that are refused without permissions, for methods whose rule depends on the request. Each is about a key, a
+ * Requests that are rejected without permissions, for methods whose rule depends on the request. Each is about a key, a
  * user or a role that the caller has no right to.
  */
 const REQUESTS: Readonly<Record<string, { finish(): Uint8Array }>> = {
@@ -183,7 +183,7 @@ test('only the expected methods are open to everybody', () => {
   expect(new Set(having('user'))).toEqual(new Set(FOR_USERS));
 });
 
-/** server-watch-stream.test.ts covers refusals of a watch. Every user may grant leases. */
+/** server-watch-stream.test.ts covers rejections of a watch. Every user may grant leases. */
 const ELSEWHERE = new Set(['/etcdserverpb.Watch/Watch', '/grpc.health.v1.Health/Watch']);
 const tried = [...GUARD_TABLE].filter(([name]) => !ELSEWHERE.has(name));
 
@@ -219,10 +219,10 @@ test('root may call methods whose rule depends on the request', async () => {
 const LATER = 'bobxxxxxxxxxxxxx.1000000';
 
 test.each([tokenOf('bob'), LATER])('what a conversation comes to is passed on: %s', async (token) => {
-  const { auth, identification, clock } = member;
+  const { auth, authTracker, clock } = member;
   // Here the token is known only once this member has caught up.
-  const readIndex = async (): Promise<void> => identification.tokens.assign(LATER, 'bob');
-  const caughtUp = { auth, identification, readIndex, status: () => member.status() };
+  const readIndex = async (): Promise<void> => authTracker.tokens.assign(LATER, 'bob');
+  const caughtUp = { auth, authTracker, readIndex, status: () => member.status() };
   const callers = new Callers({ member: caughtUp, clock, jwt: undefined, usesCertificates: false });
   const failing: Method = { kind: 'duplex', handler: () => Promise.reject(new RequestError('noLeader')) };
   const method = guarded(member, callers, '/etcdserverpb.Lease/LeaseKeepAlive', failing);

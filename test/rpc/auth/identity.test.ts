@@ -83,14 +83,14 @@ describe('JWT', () => {
     expect(await jwt.verify(await tokens('RS256').sign('root', 12))).toMatchObject({ username: 'root' });
   });
 
-  test('with a public key alone tokens can be checked but not signed; other kinds of keys are refused', async () => {
+  test('with a public key alone tokens can be checked but not signed; other kinds of keys are rejected', async () => {
     const reader = tokens('RS256', { publicKey: rsa.publicKey, privateKey: undefined });
     expect(await reader.verify(await tokens('RS256').sign('bob', 3))).toMatchObject({ username: 'bob' });
     await expect(reader.sign('bob', 3)).rejects.toThrow('no private key');
     expect(() => tokens('ES256', rsa)).toThrow('not for ES256');
   });
 
-  test('a token without an expiry or a user is refused', async () => {
+  test('a token without an expiry or a user is rejected', async () => {
     const sign = async (claims: Record<string, unknown>): Promise<string> =>
       await new SignJWT(claims).setProtectedHeader({ alg: 'HS256' }).sign(secret);
     const jwt = tokens('HS256');
@@ -114,7 +114,7 @@ describe('passwords', () => {
     await passwords.close();
   });
 
-  test('beyond the limit are refused, and may be tried again', async () => {
+  test('beyond the limit are rejected, and may be tried again', async () => {
     const passwords = new Passwords(BCRYPT_COST_MIN);
     const asked = Array.from({ length: PASSWORDS_WAITING_MAX + 1 }, () => passwords.hash('x'));
     const settled = Promise.allSettled(asked);

@@ -6,6 +6,6 @@ test('the password of an unknown user is compared with a hash that costs as much
   const hash = randomHash(6);
   expect(randomHash(6)).not.toBe(hash);
   expect(getRounds(hash)).toBe(6);
-  // The library would refuse the salt, or say at once that a hash of another length is wrong.
+  // The library would reject the salt, or say at once that a hash of another length is wrong.
   expect(hashSync('any', getSalt(hash))).toHaveLength(hash.length);
 });

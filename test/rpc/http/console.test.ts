@@ -5,7 +5,7 @@ import { type RangeOperation, type RangeResult, Store } from '../../../src/mvcc/
 import { childrenOf, type FoundKey, firstKeysIn } from '../../../src/rpc/http/console/children.ts';
 import { jsonCall } from '../../../src/rpc/http/console/json-call.ts';
 import { keysWith } from '../../../src/rpc/http/console/search.ts';
-import { refusalOfCall, refusalOfName } from '../../../src/rpc/http/console/visitor.ts';
+import { rejectionOfCall, rejectionOfName } from '../../../src/rpc/http/console/visitor.ts';
 import type { HttpExchange } from '../../../src/wire/index.ts';
 import { RecordMap } from '../../support/record-map.ts';
 import { SteppedClock } from '../../support/stepped-clock.ts';
@@ -61,7 +61,7 @@ describe('a call of the console', () => {
     ['asked first what it allows', { ...own, method: 'OPTIONS' }, 405],
     ['under a rebound name', { ...JSON_TYPE, host: 'evil.example:2379', origin: 'http://evil.example:2379' }, 421],
   ])('%s', (_what, asked, status) => {
-    expect(refusalOfCall(exchange(asked), new Set())?.status).toBe(status);
+    expect(rejectionOfCall(exchange(asked), new Set())?.status).toBe(status);
   });
 });
 
@@ -78,9 +78,9 @@ test.each([
   ['', false],
 ])('the console may be known as %s: %s', (host, isServed) => {
   const hosts = new Set(['etcd.example.com']);
-  expect(refusalOfName(exchange({ host }), hosts) === undefined).toBe(isServed);
-  expect(refusalOfName(exchange({ host }, true), hosts)).toBeUndefined();
-  expect(refusalOfName(exchange({ host }), new Set(['*']))).toBeUndefined();
+  expect(rejectionOfName(exchange({ host }), hosts) === undefined).toBe(isServed);
+  expect(rejectionOfName(exchange({ host }, true), hosts)).toBeUndefined();
+  expect(rejectionOfName(exchange({ host }), new Set(['*']))).toBeUndefined();
 });
 
 /** The expected result of childrenOf, found by looking at every key. */

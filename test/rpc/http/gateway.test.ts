@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { bytesOf } from '../../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
-import { jsonPieces } from '../../../src/rpc/http/gateway/json-chunks.ts';
+import { jsonChunks } from '../../../src/rpc/http/gateway/json-chunks.ts';
 import { requestOf } from '../../../src/rpc/http/gateway/json-request.ts';
 import { jsonOf } from '../../../src/rpc/http/gateway/json-response.ts';
 import { JsonError } from '../../../src/rpc/http/gateway/json-text.ts';
@@ -95,11 +95,11 @@ test.each([
   expect(() => requestOf(RANGE.request, text)).toThrow(reason);
 });
 
-test('a text with too many values is refused early', () => {
+test('a text with too many values is rejected early', () => {
   expect(() => requestOf(RANGE.request, `[${'1,'.repeat(60_000)}1]`)).toThrow('more than 50000 values');
 });
 
-test('text that is not UTF-8 is refused', () => {
+test('text that is not UTF-8 is rejected', () => {
   const values = new JsonValues();
   expect(() => [...values.push(Buffer.from('{"name":"Zo\xeb"}', 'latin1'))]).toThrow('not in UTF-8');
   const { request } = shapes.method('/etcdserverpb.Auth/RoleAdd');
@@ -149,7 +149,7 @@ test('a large answer has the same text as pieces', () => {
   fc.assert(
     fc.property(answer, fc.integer({ min: 1, max: 200 }), (given, pieceBytes) => {
       const bytes = pb.TxnResponse.encode(pb.TxnResponse.fromObject(given)).finish();
-      const pieces = [...jsonPieces(TXN.response, bytes, pieceBytes)];
+      const pieces = [...jsonChunks(TXN.response, bytes, pieceBytes)];
       expect(pieces.join('')).toBe(jsonOf(TXN.response, bytes));
       expect(pieces.length).toBeGreaterThanOrEqual(Math.floor(bytes.length / (pieceBytes + 200)));
     }),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { RequestError } from '../../../src/base/index.ts';
 import { httpRoutes } from '../../../src/rpc/index.ts';
-import type { HttpAnswer } from '../../../src/wire/index.ts';
+import type { HttpResponse } from '../../../src/wire/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { people } from '../../support/test-auth.ts';
@@ -10,7 +10,7 @@ interface Setup {
   readonly member: FakeMember;
   readonly clock: SimulatedClock;
   readonly told: string[];
-  get(url: string, method?: string): Promise<HttpAnswer>;
+  get(url: string, method?: string): Promise<HttpResponse>;
 }
 
 function setup(watcher: object = { id: 1 }): Setup {

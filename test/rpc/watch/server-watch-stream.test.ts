@@ -25,7 +25,7 @@ test('a watch from its creation to its cancellation', async () => {
   expect(await talk.hears()).toEqual(['w1 rev=7 del b (was b=2@6)']);
 });
 
-test('the reasons for refusing a creation, in the order of the checks', async () => {
+test('the reasons for rejecting a creation, in the order of the checks', async () => {
   const member = new FakeMember();
   people(member, { alice: [{ type: 'read', key: 'a', rangeEnd: 'n' }] });
   const talk = new Conversation({ member, token: tokenOf('alice') });

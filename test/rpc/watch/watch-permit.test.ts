@@ -16,7 +16,7 @@ const DENIED = 'rpc error: code = PermissionDenied desc = etcdserver: permission
 
 function change(member: FakeMember, request: AuthRequest): void {
   member.auth.apply(request);
-  member.identification.applied(request, 1);
+  member.authTracker.applied(request, 1);
 }
 
 async function watching(): Promise<{ member: FakeMember; talk: Conversation }> {
@@ -58,7 +58,7 @@ test('a deleted user ends the watchers', async () => {
 
 test('after a token has expired its watchers go on, but no new ones begin', async () => {
   const { member, talk } = await watching();
-  member.identification.tokens.forgetAll();
+  member.authTracker.tokens.forgetAll();
   change(member, { kind: 'authUserAdd', name: 'bob', passwordHash: '', noPassword: false });
   talk.write('b=1');
   talk.create({ key: 'c' });

@@ -214,7 +214,7 @@ describe('rules of the protocol', () => {
     await raw.until(() => raw.dataBytes(3) > 0);
   });
 
-  test('calls beyond the limit are refused, and can be repeated', async () => {
+  test('calls beyond the limit are rejected, and can be repeated', async () => {
     const running = await fixture.serve({ [METHOD]: echo, [OTHER]: duplex(() => {}) }, { streamsMax: 2 });
     const raw = await attacker(running);
     for (const id of [1, 3, 5]) raw.call(id, OTHER);
@@ -237,7 +237,7 @@ describe('bombs', () => {
     expect(raw.resetOf(1)).toBe(ErrorCode.enhanceYourCalm);
   });
 
-  test('a message that inflates beyond the limit is refused', async () => {
+  test('a message that inflates beyond the limit is rejected', async () => {
     const running = await fixture.serve({ [METHOD]: echo });
     const raw = await attacker(running);
     const small = gzipSync(Buffer.alloc(1000, 'z'));

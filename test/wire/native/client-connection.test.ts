@@ -28,7 +28,7 @@ import {
   WireFixture,
 } from '../../support/wire-fixture.ts';
 
-const ANSWER_BYTES_MAX = 1024 * 1024;
+const RESPONSE_BYTES_MAX = 1024 * 1024;
 const INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 5000;
 /** Milliseconds; never waited for when all is well. */
@@ -45,7 +45,7 @@ function open(port: number, clock: Clock = new RealClock()): ClientConnection {
     scheme: 'http',
     authority: `127.0.0.1:${port}`,
     clock,
-    answerBytesMax: ANSWER_BYTES_MAX,
+    responseBytesMax: RESPONSE_BYTES_MAX,
     keepaliveIntervalMs: INTERVAL_MS,
     keepaliveTimeoutMs: TIMEOUT_MS,
   });
@@ -272,7 +272,7 @@ describe('a scripted server', () => {
   const compressed = grpcMessage(bytes('x'));
   compressed[0] = 1;
   const announced = grpcMessage(bytes(''));
-  announced.writeUInt32BE(ANSWER_BYTES_MAX + 1, 1);
+  announced.writeUInt32BE(RESPONSE_BYTES_MAX + 1, 1);
 
   test.each([
     ['speaks HTTP/1', bytes('HTTP/1.1 400 Bad Request\r\n\r\n'), 'a frame of'],

@@ -62,7 +62,7 @@ describe('after its own end', () => {
     await expectAnswer(raw, 5);
   });
 
-  test('DATA on a stream that the client has ended or reset is refused', async () => {
+  test('DATA on a stream that the client has ended or reset is rejected', async () => {
     const raw = await dial();
     await expectAnswer(raw, 1);
     raw.call(3, OTHER);

@@ -40,7 +40,7 @@ test('messages are read back, however the bytes are divided', () => {
   );
 });
 
-test('a message that is too large is refused by its announced length', () => {
+test('a message that is too large is rejected by its announced length', () => {
   const reader = new MessageReader(100);
   reader.give(Buffer.of(0, 0, 0, 0, 101));
   expect(reader.next()).toBe(101);

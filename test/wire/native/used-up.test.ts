@@ -57,7 +57,7 @@ function open(port: number, options: Partial<ClientConnectionOptions> = {}): Cli
     scheme: 'http',
     authority: 'x',
     clock: new RealClock(),
-    answerBytesMax: 1000,
+    responseBytesMax: 1000,
     keepaliveIntervalMs: 0,
     keepaliveTimeoutMs: 0,
     ...options,

@@ -15,7 +15,7 @@
  */
 
 import type { ExchangeHandler } from '../../../wire/index.ts';
-import { type JsonAnswer, type JsonCallOptions, jsonCall } from './json-call.ts';
+import { type JsonCallOptions, type JsonHandler, jsonCall } from './json-call.ts';
 
 export interface ConsoleCallsOptions extends JsonCallOptions {
   /** --console=read-only */
@@ -23,7 +23,7 @@ export interface ConsoleCallsOptions extends JsonCallOptions {
   /** The JSON gateway, by path. */
   readonly gateway: ReadonlyMap<string, ExchangeHandler>;
   /** The calls beside the gateway's, by name. */
-  readonly answers: ReadonlyMap<string, JsonAnswer>;
+  readonly answers: ReadonlyMap<string, JsonHandler>;
 }
 
 const READS = [

@@ -2,7 +2,7 @@
 
 import type { MemberReport } from '../../../codec/index.ts';
 import type { Member, MemberReports, Reported } from '../../../node/index.ts';
-import { WATCH_DELAY_BOUNDS_MS } from '../../../watch/index.ts';
+import { WATCH_LATENCY_BOUNDS_MS } from '../../../watch/index.ts';
 import type { Callers } from '../../auth/callers.ts';
 import { type Fields, fieldsIn } from './json-call.ts';
 
@@ -41,7 +41,7 @@ export async function clusterAsSeen(
     isReadOnly,
     hasAuth: member.auth.enabled,
     user: caller.username,
-    delayBoundsMs: WATCH_DELAY_BOUNDS_MS,
+    delayBoundsMs: WATCH_LATENCY_BOUNDS_MS,
     members: distinct([...reports.flatMap(followersOf), ...members]),
   };
 }

@@ -4,7 +4,7 @@
  */
 
 import { type Clock, RequestError } from '../../../base/index.ts';
-import { nextTurn } from '../../../node/index.ts';
+import { nextTick } from '../../../node/index.ts';
 import {
   type CallContext,
   callStatusOf,
@@ -20,8 +20,8 @@ const REQUEST_BYTES_MAX: number = 64 * 1024;
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Answers with anything that JSON can say. Rejects with a RequestError to refuse. */
-export type JsonAnswer = (fields: Fields, call: CallContext) => unknown;
+/** Answers with anything that JSON can say. Rejects with a RequestError to reject. */
+export type JsonHandler = (fields: Fields, call: CallContext) => unknown;
 
 export interface JsonCallOptions {
   readonly callers: Pick<Callers, 'identify'>;
@@ -29,7 +29,7 @@ export interface JsonCallOptions {
   readonly onError: (path: string, error: unknown) => void;
 }
 
-export function jsonCall({ callers, clock, onError }: JsonCallOptions, handler: JsonAnswer): ExchangeHandler {
+export function jsonCall({ callers, clock, onError }: JsonCallOptions, handler: JsonHandler): ExchangeHandler {
   /**
    * Reads, answers and sends in turns of their own: the first call takes over 10 ms, because its code is not compiled
    * yet.
@@ -38,9 +38,9 @@ export function jsonCall({ callers, clock, onError }: JsonCallOptions, handler: 
     const call = new ConsoleCall(exchange);
     const fields = await fieldsOf(exchange);
     await callers.identify(call, false);
-    await nextTurn(clock);
+    await nextTick(clock);
     const text = JSON.stringify(await handler(fields, call));
-    await nextTurn(clock);
+    await nextTick(clock);
     return text;
   };
   return (exchange) => {

@@ -7,16 +7,16 @@
 
 import type { Clock } from '../../../base/index.ts';
 import type { Member, MemberReports } from '../../../node/index.ts';
-import { WATCH_DELAY_BOUNDS_MS, type WatchableStore } from '../../../watch/index.ts';
+import { WATCH_LATENCY_BOUNDS_MS, type WatchableStore } from '../../../watch/index.ts';
 import type { Method, Methods } from '../../../wire/index.ts';
 import type { Callers } from '../../auth/callers.ts';
 import { firstKeysIn, rangeOfPrefix } from './children.ts';
 import { clusterAsSeen } from './cluster.ts';
-import { type Fields, fieldsIn, type JsonAnswer } from './json-call.ts';
+import { type Fields, fieldsIn, type JsonHandler } from './json-call.ts';
 import { childrenAsked, prefixOf } from './key-request.ts';
 import { leasesSeenBy } from './leases.ts';
 
-export interface MemberAnswersOptions {
+export interface MemberConsoleOptions {
   readonly clock: Clock;
   readonly member: Member;
   readonly reports: MemberReports;
@@ -30,9 +30,9 @@ export interface MemberAnswersOptions {
 
 export const WATCHERS_MAX = 200;
 
-export function memberAnswers(options: MemberAnswersOptions): ReadonlyMap<string, JsonAnswer> {
+export function memberConsoleCalls(options: MemberConsoleOptions): ReadonlyMap<string, JsonHandler> {
   const { callers } = options;
-  return new Map<string, JsonAnswer>([
+  return new Map<string, JsonHandler>([
     ['cluster', (_fields, call) => clusterAsSeen(options, callers.of(call))],
     ['watchers', (fields, call) => watchersSeenBy(options, fields, callers.of(call))],
     ['leases', (fields, call) => leasesSeenBy(options, fields, call)],
@@ -43,7 +43,7 @@ export function memberAnswers(options: MemberAnswersOptions): ReadonlyMap<string
 /** For replicas. */
 export const methodFor = (name: string): string => `/watchraft.Console/${name}`;
 
-export function answersAsMethods(callers: Callers, answers: ReadonlyMap<string, JsonAnswer>): Methods {
+export function callsAsMethods(callers: Callers, answers: ReadonlyMap<string, JsonHandler>): Methods {
   return new Map(
     Array.from(answers, ([name, answer]): [string, Method] => [
       methodFor(name),
@@ -61,7 +61,7 @@ export function answersAsMethods(callers: Callers, answers: ReadonlyMap<string, 
 type Caller = ReturnType<Callers['of']>;
 
 /** All of them for whoever may see everything; others see their own: the range of a watcher tells keys. */
-function watchersSeenBy({ member, watchable }: MemberAnswersOptions, fields: Fields, caller: Caller): unknown {
+function watchersSeenBy({ member, watchable }: MemberConsoleOptions, fields: Fields, caller: Caller): unknown {
   member.auth.checkUser(caller);
   return watchersOf(watchable, fields, member.auth.allowsAll(caller.username) ? undefined : caller.username);
 }
@@ -70,11 +70,11 @@ function watchersSeenBy({ member, watchable }: MemberAnswersOptions, fields: Fie
 export function watchersOf(watchable: WatchableStore, { key }: Fields, user: string | undefined): unknown {
   const { watchers: total, slowWatchers: slow } = watchable.gauges;
   const watchers = watchable.slowest(WATCHERS_MAX, user, typeof key === 'string' ? key : undefined);
-  return { seesAll: user === undefined, total, slow, delayBoundsMs: WATCH_DELAY_BOUNDS_MS, watchers };
+  return { seesAll: user === undefined, total, slow, delayBoundsMs: WATCH_LATENCY_BOUNDS_MS, watchers };
 }
 
 async function childrenSeenBy(
-  { clock, member }: MemberAnswersOptions,
+  { clock, member }: MemberConsoleOptions,
   fields: Fields,
   caller: Caller,
 ): Promise<unknown> {

@@ -38,12 +38,12 @@ export function answer(
   exchange.end();
 }
 
-export interface Refusal {
+export interface Rejection {
   readonly status: number;
   /** For a person. */
   readonly reason: string;
 }
 
-export function refuse(exchange: HttpExchange, { status, reason }: Refusal): void {
+export function refuse(exchange: HttpExchange, { status, reason }: Rejection): void {
   answer(exchange, status, { 'Content-Type': 'text/plain; charset=utf-8' }, `${reason}\n`);
 }

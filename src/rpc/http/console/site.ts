@@ -10,7 +10,7 @@ import { SERVER_VERSION } from '../../../base/index.ts';
 import type { ExchangeHandler, HttpExchange } from '../../../wire/index.ts';
 import { ConsoleFiles } from './files.ts';
 import { answer, refuse } from './response.ts';
-import { refusalOfCall, refusalOfName } from './visitor.ts';
+import { rejectionOfCall, rejectionOfName } from './visitor.ts';
 
 export interface ConsoleSiteOptions {
   /** The directory of the built pages. */
@@ -36,8 +36,8 @@ export function consoleSite(options: ConsoleSiteOptions): (path: string) => Exch
   };
   const call: ExchangeHandler = (exchange) => {
     const handler = options.calls.get(exchange.path.slice(CALLS.length));
-    const refusal = refusalOfCall(exchange, options.hosts);
-    if (refusal !== undefined) refuse(exchange, refusal);
+    const rejection = rejectionOfCall(exchange, options.hosts);
+    if (rejection !== undefined) refuse(exchange, rejection);
     else if (handler === undefined) refuse(exchange, { status: 404, reason: 'The console has no such call.' });
     else handler(exchange);
   };
@@ -57,8 +57,8 @@ const greet: ExchangeHandler = (exchange) => {
 async function servePage(exchange: HttpExchange, files: ConsoleFiles, hosts: ReadonlySet<string>): Promise<void> {
   const { method, path } = exchange;
   if (method !== 'GET' && method !== 'HEAD') return refuse(exchange, { status: 405, reason: 'Method Not Allowed' });
-  const refusal = refusalOfName(exchange, hosts);
-  if (refusal !== undefined) return refuse(exchange, refusal);
+  const rejection = rejectionOfName(exchange, hosts);
+  if (rejection !== undefined) return refuse(exchange, rejection);
   if (path === '/console') return redirect(exchange);
   const file = await files.find(path.slice(PAGES.length) || 'index.html', exchange);
   if (file === undefined) return refuse(exchange, { status: 404, reason: 'The console has no such page.' });

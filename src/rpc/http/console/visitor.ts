@@ -1,19 +1,19 @@
 /**
  * Which requests are the console's own. A page of another origin can make a visitor's browser send requests here, and a
  * member without TLS and users answers whoever reaches it; so what did not come from a page of this very member is
- * refused.
+ * rejected.
  *
- *     another site's script    Origin: https://evil.example          refused: not the host that is asked
- *     another site's form      Content-Type: text/plain              refused: the API takes only JSON
- *     a rebound DNS name       Host: evil.example, now 127.0.0.1     refused: no name that this member goes by
+ *     another site's script    Origin: https://evil.example          rejected: not the host that is asked
+ *     another site's form      Content-Type: text/plain              rejected: the API takes only JSON
+ *     a rebound DNS name       Host: evil.example, now 127.0.0.1     rejected: no name that this member goes by
  *     a link to the console    Sec-Fetch-Mode: navigate              served: the linking page learns nothing
  */
 
 import { type HttpExchange, hostNameOf, isKnownHost, isOf } from '../../../wire/index.ts';
-import type { Refusal } from './response.ts';
+import type { Rejection } from './response.ts';
 
-/** Why a request for a page is refused, if it is. `hosts` are the names that this member goes by; '*' is any. */
-export function refusalOfName(exchange: HttpExchange, hosts: ReadonlySet<string>): Refusal | undefined {
+/** Why a request for a page is rejected, if it is. `hosts` are the names that this member goes by; '*' is any. */
+export function rejectionOfName(exchange: HttpExchange, hosts: ReadonlySet<string>): Rejection | undefined {
   const host = exchange.header('host') ?? '';
   // Under TLS a browser has checked the certificate, which a rebound name does not have.
   if (exchange.isEncrypted || isKnownHost(host, hosts)) return undefined;
@@ -23,14 +23,14 @@ export function refusalOfName(exchange: HttpExchange, hosts: ReadonlySet<string>
   return { status: 421, reason };
 }
 
-/** Why a call of the console's API is refused, if it is. */
-export function refusalOfCall(exchange: HttpExchange, hosts: ReadonlySet<string>): Refusal | undefined {
+/** Why a call of the console's API is rejected, if it is. */
+export function rejectionOfCall(exchange: HttpExchange, hosts: ReadonlySet<string>): Rejection | undefined {
   if (exchange.method !== 'POST') return { status: 405, reason: 'The console API takes POST only.' };
   if (!isOwnPage(exchange)) return { status: 403, reason: "The console API answers the console's own pages only." };
   if (!/^application\/json\s*(?:;|$)/i.test(exchange.header('content-type') ?? '')) {
     return { status: 415, reason: 'The console API takes Content-Type application/json only.' };
   }
-  return refusalOfName(exchange, hosts);
+  return rejectionOfName(exchange, hosts);
 }
 
 /** Whether a page of this member asks, or no page at all. */

@@ -17,7 +17,7 @@ import type {
   MethodObserver,
 } from '../../../wire/index.ts';
 import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
-import { jsonPieces, PIECE_BYTES } from './json-chunks.ts';
+import { CHUNK_BYTES, jsonChunks } from './json-chunks.ts';
 import { jsonOf } from './json-response.ts';
 import type { Shape } from './shape.ts';
 
@@ -107,8 +107,8 @@ export class GatewayCall implements CallContext, DuplexStream {
     if (!this.isOpen) return;
     const bytes = lengthOf(message);
     this.#observer.sent(bytes);
-    if (bytes <= PIECE_BYTES) this.#whole(200, jsonOf(this.#response, message));
-    else await this.#inPieces(message, bytes);
+    if (bytes <= CHUNK_BYTES) this.#whole(200, jsonOf(this.#response, message));
+    else await this.#inChunks(message, bytes);
     if (this.isOpen) this.#over('ended', OK.code);
   }
 
@@ -205,7 +205,7 @@ export class GatewayCall implements CallContext, DuplexStream {
   }
 
   /** In slices, so that others are served meanwhile, and at the client's pace. */
-  async #inPieces(message: Message, bytesInAll: number): Promise<void> {
+  async #inChunks(message: Message, bytesInAll: number): Promise<void> {
     this.#deadline?.cancel();
     this.#exchange.keeps(bytesInAll);
     const slices = new Slices(this.#clock);
@@ -217,7 +217,7 @@ export class GatewayCall implements CallContext, DuplexStream {
       if (slices.isOver) await slices.next();
     }
     this.#exchange.onWritable(() => this.resume());
-    for (const text of jsonPieces(this.#response, bytes)) {
+    for (const text of jsonChunks(this.#response, bytes)) {
       if (!this.isOpen) return;
       this.#begin();
       if (!this.#exchange.write(text)) this.pause();

@@ -16,9 +16,9 @@ import { jsonValueOf } from './json-response.ts';
 import type { Field, Shape } from './shape.ts';
 
 /** Bytes of the message that become one piece: about a millisecond, if they are small fields. */
-export const PIECE_BYTES: number = 16 * 1024;
+export const CHUNK_BYTES: number = 16 * 1024;
 
-export function* jsonPieces(shape: Shape, bytes: Bytes, pieceBytes: number = PIECE_BYTES): Generator<string, void> {
+export function* jsonChunks(shape: Shape, bytes: Bytes, pieceBytes: number = CHUNK_BYTES): Generator<string, void> {
   const text = new ObjectText();
   const reader = new ProtoReader(bytes);
   /** The fields from here on are not in the text yet. */
@@ -29,7 +29,7 @@ export function* jsonPieces(shape: Shape, bytes: Bytes, pieceBytes: number = PIE
     const end = reader.position;
     if (field !== undefined && isMessage(field.type) && end - at > pieceBytes) {
       yield text.fields(jsonValueOf(shape, bytes.subarray(from, at))) + text.begin(field.name, field.isRepeated);
-      yield* jsonPieces(field.type, valueOf(bytes.subarray(at, end)), pieceBytes);
+      yield* jsonChunks(field.type, valueOf(bytes.subarray(at, end)), pieceBytes);
       from = end;
     } else if (end - from >= pieceBytes) {
       yield text.fields(jsonValueOf(shape, bytes.subarray(from, end)));

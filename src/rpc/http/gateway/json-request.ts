@@ -86,7 +86,7 @@ function integerFrom(name: string, { min, max }: IntegerType, value: Json): stri
 }
 
 /**
- * Takes unknown numbers, as protobuf does. Refuses unknown names, so that a typing error does not pass as the default.
+ * Takes unknown numbers, as protobuf does. Rejects unknown names, so that a typing error does not pass as the default.
  */
 function enumFrom(name: string, { numbers }: EnumType, value: Json): number {
   if (value instanceof JsonNumber) return Number(integerFrom(name, INT32, value));

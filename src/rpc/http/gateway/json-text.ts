@@ -2,7 +2,7 @@
  * Parses JSON. It keeps two things that JSON.parse loses:
  *
  *     {"limit":9223372036854775807}      a number keeps its text, with all digits
- *     {"key":"Zm9v","key":"YmFy"}        an object is a list of members, so a name that is given twice can be refused
+ *     {"key":"Zm9v","key":"YmFy"}        an object is a list of members, so a name that is given twice can be rejected
  */
 
 /** The request is no JSON, or does not describe a message of its type. */
