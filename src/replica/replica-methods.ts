@@ -7,15 +7,14 @@ import {
   Callers,
   healthMethods,
   kvMethods,
-  LeaderBound,
   METHOD_TABLE,
   maintenanceMethods,
+  preconditions,
   type SentObserver,
   type ServingState,
   watchMethod,
-  withPreconditions,
 } from '../rpc/index.ts';
-import type { Method, Methods } from '../wire/index.ts';
+import { intercept, type Method, type Methods } from '../wire/index.ts';
 import { ReplicaAuthorizer, rangeIn, rangesInTxn } from './auth/authorizer.ts';
 import type { Replica } from './replica.ts';
 import { SplitWatch, type SplitWatchOptions } from './split-watch.ts';
@@ -61,7 +60,7 @@ export function replicaMethods(options: ReplicaMethodsOptions): Methods {
   const permits = new ReplicaAuthorizer(replica.rights, upstream);
   const methods = new Map<string, Method>();
   for (const [name, { kind }] of METHOD_TABLE) methods.set(name, forwarded(forwarding, name, kind));
-  const leaderBound = new LeaderBound(clock, ELECTION_MS, () => member.leader !== 0n);
+  const checked = preconditions({ member, clock, electionMs: ELECTION_MS });
   const here = new Map([
     ...kvMethods({ ...options, member, callers }),
     ...maintenanceMethods({ member, callers, clock }),
@@ -85,8 +84,7 @@ export function replicaMethods(options: ReplicaMethodsOptions): Methods {
   const reached = (revision: number): Promise<void> => revisionWaiters.reached(revision);
   const watchAnywhere = (): Method => splitWatch(watchHere, existing(methods, WATCH), { holds, reached });
   methods.set(WATCH, keys.isEverything ? watchHere : watchAnywhere());
-  for (const name of [...READS, WATCH])
-    methods.set(name, withPreconditions({ member }, leaderBound, name, existing(methods, name)));
+  for (const name of [...READS, WATCH]) methods.set(name, intercept(name, existing(methods, name), checked));
   for (const [name, method] of healthMethods(options.serving)) methods.set(name, method);
   return methods;
 }

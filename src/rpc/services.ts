@@ -1,30 +1,26 @@
 /** All services of the client port, put together. */
 
-import { assert, type Clock, type Failpoints } from '../base/index.ts';
+import { assert, type Failpoints } from '../base/index.ts';
 import type { Member } from '../node/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
-import type { Method, Methods } from '../wire/index.ts';
+import { intercept, type Method, type Methods } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
-import { guarded } from './auth/guard.ts';
+import { guard } from './auth/guard.ts';
 import type { JwtTokens } from './auth/jwt-tokens.ts';
 import type { Passwords } from './auth/passwords.ts';
 import { authMethods } from './auth.ts';
 import { clusterMethods } from './cluster.ts';
 import { healthMethods, type ServingState } from './health.ts';
 import { kvMethods } from './kv.ts';
-import { LeaderBound } from './leader-bound.ts';
 import { leaseMethods } from './lease.ts';
 import { maintenanceMethods } from './maintenance.ts';
 import { METHOD_TABLE } from './method-table.ts';
-import { withPreconditions } from './preconditions.ts';
+import { type PreconditionOptions, preconditions } from './preconditions.ts';
 import { electionMethods } from './recipes/election.ts';
 import { lockMethods } from './recipes/lock.ts';
 
-export interface ServicesOptions {
+export interface ServicesOptions extends PreconditionOptions {
   readonly member: Member;
-  readonly clock: Clock;
-  /** --election-timeout */
-  readonly electionMs: number;
   /** --max-request-bytes */
   readonly requestBytesMax: number;
   /** --max-txn-ops */
@@ -35,8 +31,6 @@ export interface ServicesOptions {
   readonly jwt: JwtTokens | undefined;
   /** Watch.Watch, as rpc/watch makes it. */
   readonly watch: Method;
-  /** Called for each call, with the API version that the client states (metadata `client-api-version`). */
-  readonly called?: (kind: 'unary' | 'stream', apiVersion: string | undefined) => void;
   /** Called after each attempt to promote a learner, with the reason if it was rejected. */
   readonly promoted?: (rejection: string | undefined) => void;
   readonly failpoints?: Failpoints | undefined;
@@ -52,7 +46,7 @@ export function receiveBytesMax(requestBytesMax: number): number {
   return requestBytesMax + REQUEST_OVERHEAD_BYTES;
 }
 
-/** All methods that are served. Those of METHOD_TABLE that are missing here are answered with Unimplemented. */
+/** All methods that are served. Those of METHOD_TABLE that are missing here return Unimplemented. */
 export function services(options: ServicesOptions): Methods {
   const { callers, member } = options;
   const methods = new Map<string, Method>([
@@ -67,10 +61,8 @@ export function services(options: ServicesOptions): Methods {
   const recipes = { methods, callers, watchable: options.watchable };
   for (const [name, method] of lockMethods(member, recipes)) methods.set(name, method);
   for (const [name, method] of electionMethods(member, recipes)) methods.set(name, method);
-  const leaderBound = new LeaderBound(options.clock, options.electionMs, () => member.leader !== 0n);
-  for (const [name, method] of methods) {
-    methods.set(name, withPreconditions(options, leaderBound, name, guarded(member, callers, name, method)));
-  }
+  const interceptors = [preconditions(options), guard(member, callers)];
+  for (const [name, method] of methods) methods.set(name, intercept(name, method, ...interceptors));
   // Health is served with or without a leader.
   for (const [name, method] of healthMethods(options.serving)) methods.set(name, method);
   for (const [name, { kind }] of methods) {

@@ -12,6 +12,7 @@ export * from './http/access.ts';
 export * from './http/exchange.ts';
 export * from './http/route.ts';
 export * from './http/server.ts';
+export * from './interceptor.ts';
 export type { CallListener, ClientCall } from './native/client-call.ts';
 export * from './native/client-connection.ts';
 export * from './native/server.ts';

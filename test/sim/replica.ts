@@ -7,7 +7,7 @@
 import { below, type Logger, type Prng, pick, present, SeededPrng } from '../../src/base/index.ts';
 import { LogThrottle } from '../../src/peer/index.ts';
 import type { Replica } from '../../src/replica/index.ts';
-import { type CallStatus, INTERNAL, type Methods } from '../../src/wire/index.ts';
+import { type CallStatus, INTERNAL, intercept, type Methods } from '../../src/wire/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
 import type { SimulatedClock } from '../support/simulated-clock.ts';
@@ -240,7 +240,7 @@ export class SimulatedReplica implements Server {
     const { code, prng } = this.#options;
     const { clock } = life;
     const member = present(life.node, 'a member that serves');
-    const { withPreconditions, Callers, kvMethods, LeaderBound, maintenanceMethods, watchMethod } = code.rpc;
+    const { preconditions, Callers, kvMethods, maintenanceMethods, watchMethod } = code.rpc;
     const callers = new Callers({ member, clock, jwt: undefined, usesCertificates: false });
     const options = {
       member,
@@ -259,10 +259,8 @@ export class SimulatedReplica implements Server {
       ...maintenanceMethods(options),
       [WATCH, watchMethod(options)] as const,
     ]);
-    const leaderBound = new LeaderBound(clock, ELECTION_MS, () => member.leader !== 0n);
-    const methods = new Map(
-      Array.from(all, ([name, method]) => [name, withPreconditions({ member }, leaderBound, name, method)]),
-    );
+    const checked = preconditions({ member, clock, electionMs: ELECTION_MS });
+    const methods = new Map(Array.from(all, ([name, method]) => [name, intercept(name, method, checked)]));
     this.#services.set(life, methods);
     return methods;
   }

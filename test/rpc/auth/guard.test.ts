@@ -6,7 +6,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { present, RequestError } from '../../../src/base/index.ts';
 import { etcdserverpb as pb, v3electionpb, v3lockpb } from '../../../src/gen/etcd.js';
-import { guarded } from '../../../src/rpc/auth/guard.ts';
+import { guard } from '../../../src/rpc/auth/guard.ts';
 import { PASSWORDS_WAITING_MAX } from '../../../src/rpc/auth/passwords.ts';
 import {
   Callers,
@@ -17,7 +17,14 @@ import {
   services,
   watchMethod,
 } from '../../../src/rpc/index.ts';
-import type { CallContext, CallStatus, DuplexStream, Method, Methods } from '../../../src/wire/index.ts';
+import {
+  type CallContext,
+  type CallStatus,
+  type DuplexStream,
+  intercept,
+  type Method,
+  type Methods,
+} from '../../../src/wire/index.ts';
 import { StoredMember } from '../../support/stored-member.ts';
 import { people, testAuth, tokenOf } from '../../support/test-auth.ts';
 
@@ -203,7 +210,7 @@ test('a certificate without a user gives access to the member list and status on
   const { callers } = testAuth(member, { usesCertificates: true });
   const context = { ...call(undefined), commonName: 'health-check' };
   const asks = async (name: string): Promise<unknown> => {
-    const method = guarded(member, callers, name, { kind: 'unary', handler: () => new Uint8Array(0) });
+    const method = intercept(name, { kind: 'unary', handler: () => new Uint8Array(0) }, guard(member, callers));
     return method.kind === 'unary' && (await method.handler(new Uint8Array(0), context));
   };
   for (const name of ['Maintenance/Status', 'Cluster/MemberList']) await asks(`/etcdserverpb.${name}`);
@@ -225,7 +232,7 @@ test.each([tokenOf('bob'), LATER])('what a conversation comes to is passed on: %
   const caughtUp = { auth, authTracker, readIndex, status: () => member.status() };
   const callers = new Callers({ member: caughtUp, clock, jwt: undefined, usesCertificates: false });
   const failing: Method = { kind: 'duplex', handler: () => Promise.reject(new RequestError('noLeader')) };
-  const method = guarded(member, callers, '/etcdserverpb.Lease/LeaseKeepAlive', failing);
+  const method = intercept('/etcdserverpb.Lease/LeaseKeepAlive', failing, guard(member, callers));
   if (method.kind !== 'duplex') throw new Error(`a ${method.kind} method`);
   const served = Promise.resolve(
     method.handler(
