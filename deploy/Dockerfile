@@ -2,7 +2,6 @@
 # Alone:  docker run --rm -p 127.0.0.1:2379:2379 -v watchraft:/var/lib/watchraft watchraft:local
 # Every etcd flag can be given behind the image's name, or as its ETCD_* variable.
 
-# docs/performance.md compares the releases of Node.
 ARG NODE_IMAGE=node:24-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build
@@ -23,9 +22,9 @@ RUN npm ci --ignore-scripts --omit=dev
 
 FROM ${NODE_IMAGE}
 ARG WATCHRAFT_COMMIT=
-ARG WATCHRAFT_VERSION=0.1.0
+ARG WATCHRAFT_VERSION=0.3.0
 LABEL org.opencontainers.image.title="watchraft" \
-      org.opencontainers.image.description="A Raft-replicated cluster of watchable key-value nodes that every etcd v3 client takes for etcd" \
+      org.opencontainers.image.description="A Raft-replicated, watchable key-value store, wire-compatible with etcd v3" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${WATCHRAFT_VERSION}" \
       org.opencontainers.image.revision="${WATCHRAFT_COMMIT}"
@@ -45,8 +44,8 @@ ENV NODE_ENV=production \
 VOLUME /var/lib/watchraft
 EXPOSE 2379 2380
 USER node
-# SIGTERM is the orderly end: leadership is handed over, calls under way are finished.
+# SIGTERM shuts down gracefully: leadership is transferred, and calls in flight finish.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=10s --start-period=60s --retries=3 CMD ["node", "/opt/watchraft/deploy/health.mjs"]
-# V8 gets a helper thread for each other processor, one at least: with more, events come late (docs/sizing.md).
-ENTRYPOINT ["node", "--v8-pool-size=0", "/opt/watchraft/dist/cli/main.js"]
+# docs/sizing.md explains the options for V8.
+ENTRYPOINT ["node", "--v8-pool-size=0", "--max-semi-space-size=16", "--heap-growing-percent=300", "/opt/watchraft/dist/cli/main.js"]

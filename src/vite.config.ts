@@ -1,24 +1,22 @@
 /**
- * Joins the modules of the server and of the package into a few files: `npm run build` does it. Loading hundreds of
- * small files takes longer than everything else that a start does.
+ * Bundles the server and the package, without changing the code. Loading hundreds of small modules would take longer
+ * than the rest of a start.
  *
  *     dist/cli/main.js  dist/index.js  dist/client/index.js …    the entries
- *     dist/bundle/*.js                                           what they share, or load when they need it
- *     dist/bundle/member.cjs                                     a member as one script, which starts sooner
- *     dist/callers.json                                          where lines that write to the log come from
+ *     dist/bundle/*.js                                           what they share, or load on demand
+ *     dist/callers.json                                          the source line of each call of the logger
  */
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import { basename, join, relative, resolve } from 'node:path';
-import type { EnvironmentOptions, Plugin, Rolldown, UserConfig } from 'vite';
-import { inAscii, withImportFunction, withLazyAssertions, withPlainMembers } from './build/index.ts';
+import type { Plugin, UserConfig } from 'vite';
 
 const ROOT = import.meta.dirname;
 const OUT = resolve(ROOT, '../dist');
 /** The last one is for deploy/health.mjs. */
 const ENTRIES = ['cli/main', 'cli/precompile', 'index', 'client/index', 'cli/index'];
-/** Programs of threads. The modules that start them look for them beside themselves. */
+/** Entries of worker threads. The modules that start them look for them beside themselves. */
 const THREADS = [
   'storage/level-file-program',
   'node/snapshot/etcd-export-thread',
@@ -52,75 +50,30 @@ function callers(): Plugin {
   };
 }
 
-/** Programs hold objects of `client` and `embedded`, so their members stay private. `gen` has none. */
-function cheaperCode(): Plugin {
-  return {
-    name: 'cheaper-code',
-    transform(code, id) {
-      const isServer = /^(?!client|embedded|gen)\w+\/.*\.ts$/.test(relative(ROOT, id));
-      return isServer ? { code: withLazyAssertions(id, withPlainMembers(id, code)), map: null } : undefined;
-    },
-  };
-}
-
-function scriptForm(): Plugin {
-  return {
-    name: 'script-form',
-    renderChunk: (code, { fileName, isEntry }, { format }) =>
-      format === 'cjs' && isEntry ? { code: inAscii(withImportFunction(fileName, code)), map: null } : undefined,
-  };
-}
-
-/** `entries` has the source of each file that is made. */
-function bundle(entries: readonly (readonly [string, string])[], output: Rolldown.OutputOptions): EnvironmentOptions {
-  return {
-    consumer: 'server',
-    build: {
-      outDir: OUT,
-      emptyOutDir: false,
-      target: 'node20',
-      minify: false,
-      sourcemap: 'hidden',
-      rolldownOptions: {
-        checks: { bundlerTimings: false },
-        // None of our modules is imported for what it does when it is loaded. So each file brings only what it uses.
-        treeshake: { moduleSideEffects: (id) => id.includes('/node_modules/') },
-        input: Object.fromEntries(entries.map(([file, source]) => [file, join(ROOT, `${source}.ts`)])),
-        // V8 puts the values of constants into optimized code, but not those of variables.
-        output: { ...output, comments: false, topLevelVar: false },
-      },
-    },
-  };
-}
-
-const environments = {
-  modules: bundle(
-    [
-      ...ENTRIES.map((name) => [name, name] as const),
-      ...THREADS.map((name) => [`bundle/${basename(name)}`, name] as const),
-    ],
-    { entryFileNames: '[name].js', chunkFileNames: 'bundle/[name].js' },
-  ),
-  script: bundle([['bundle/member', 'cli/member-command']], {
-    format: 'cjs',
-    strict: true,
-    entryFileNames: '[name].cjs',
-    chunkFileNames: 'bundle/member-[name].cjs',
-  }),
-};
-
 const config: UserConfig = {
   root: ROOT,
   publicDir: false,
   logLevel: 'warn',
-  environments,
-  builder: {
-    sharedPlugins: true,
-    async buildApp(builder) {
-      for (const one of Object.values(builder.environments)) if (one.name in environments) await builder.build(one);
+  plugins: [callers()],
+  build: {
+    ssr: true,
+    outDir: OUT,
+    emptyOutDir: false,
+    target: 'node20',
+    minify: false,
+    sourcemap: 'hidden',
+    rolldownOptions: {
+      checks: { bundlerTimings: false },
+      // None of our modules is imported for its side effects, so each entry loads only what it uses.
+      treeshake: { moduleSideEffects: (id) => id.includes('/node_modules/') },
+      input: Object.fromEntries([
+        ...ENTRIES.map((name) => [name, join(ROOT, `${name}.ts`)]),
+        ...THREADS.map((name) => [`bundle/${basename(name)}`, join(ROOT, `${name}.ts`)]),
+      ]),
+      // topLevelVar would turn `const` into `var`.
+      output: { entryFileNames: '[name].js', chunkFileNames: 'bundle/[name].js', comments: false, topLevelVar: false },
     },
   },
-  plugins: [cheaperCode(), scriptForm(), callers()],
 };
 
 export default config;

@@ -1,15 +1,18 @@
 /**
  * Invariants. A broken invariant is a bug of watchraft, never a bad request. It stops the member (see ARCHITECTURE.md,
- * "Errors"), because going on could lose data.
+ * "Errors"), because continuing could lose data.
  */
 
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }
 
-/** Throws InvariantError unless `condition` holds. `message` says what was expected, with the values that broke it. */
-export function assert(condition: boolean, message: string): asserts condition {
-  if (!condition) throw new InvariantError(message);
+/**
+ * Throws InvariantError unless `condition` holds. `message` says what was expected, with the values that broke it. On
+ * a hot path, pass a function, so that the text is formatted only on failure.
+ */
+export function assert(condition: boolean, message: string | (() => string)): asserts condition {
+  if (!condition) throw new InvariantError(typeof message === 'string' ? message : message());
 }
 
 /** For the default branch of a switch over a union: the compiler proves that it is never reached. */

@@ -4,6 +4,7 @@
 import { writeSync } from 'node:fs';
 import type { Runtime } from '../config/index.ts';
 import { readText } from '../config/index.ts';
+import { enableCompileCache } from './compile-cache.ts';
 import { versionProblem } from './node-version.ts';
 import type { ProgramIo } from './program-io.ts';
 
@@ -41,6 +42,7 @@ async function main(): Promise<number> {
     IO.err(`${problem}\n`);
     return 1;
   }
+  enableCompileCache();
   // Deprecations concern library authors, not readers of the log: grpc-js uses a peer's address where TLS expects a
   // host name.
   process.noDeprecation = true;
@@ -51,10 +53,7 @@ async function main(): Promise<number> {
 }
 
 async function member(argv: readonly string[], program: Runtime): Promise<number> {
-  const { loadScript, MEMBER_SCRIPT } = await import('./script.ts');
-  // There is no script if this runs from the sources.
-  const built = loadScript(MEMBER_SCRIPT)?.exports as typeof import('./member-command.ts') | undefined;
-  const { memberCommand } = built ?? (await import('./member-command.ts'));
+  const { memberCommand } = await import('./member-command.ts');
   return await memberCommand(argv, program, IO);
 }
 

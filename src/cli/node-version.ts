@@ -1,12 +1,18 @@
-/** Debian 12 has Node 18. Without this check, the server would end there with an error that does not say why. */
+/** Debian 12 has Node 18. Without this check, the server would exit there with an error that does not say why. */
 
-/** Why the server cannot run on this version of Node; undefined if it can. `engines` is that of package.json. */
+/**
+ * Why the server cannot run on this version of Node; undefined if it can. `engines` is that of package.json, in the
+ * form `^20.19 || >=22.3`.
+ */
 export function versionProblem(node: string, engines: string): string | undefined {
-  const least = engines.replace(/^>=/, '');
   const [major = 0, minor = 0] = numbersOf(node);
-  const [leastMajor = 0, leastMinor = 0] = numbersOf(least);
-  if (major > leastMajor || (major === leastMajor && minor >= leastMinor)) return undefined;
-  return `watchraft needs Node ${least} or newer, and this is ${node}: ${process.execPath}`;
+  const ranges = engines.split(' || ').map((range) => ({ isOpen: range.startsWith('>='), from: numbersOf(range) }));
+  const isSupported = ranges.some(({ isOpen, from: [fromMajor = 0, fromMinor = 0] }) =>
+    major === fromMajor ? minor >= fromMinor : isOpen && major > fromMajor,
+  );
+  if (isSupported) return undefined;
+  const wanted = ranges.map(({ isOpen, from }) => `${from.join('.')} or ${isOpen ? 'newer' : `a later ${from[0]}`}`);
+  return `watchraft needs Node ${wanted.join(', or ')}, and this is ${node}: ${process.execPath}`;
 }
 
-const numbersOf = (version: string): number[] => version.replace(/^v/, '').split('.').map(Number);
+const numbersOf = (version: string): number[] => version.replace(/^\D+/, '').split('.').map(Number);

@@ -1,5 +1,7 @@
-/** A program that saves the member's bytecode for the Node that runs it. `npm run build` ends with it. */
+/** Fills the compile cache for this Node and this user. `npm run build` ends with it. */
 
-import { MEMBER_SCRIPT, saveBytecode } from './script.ts';
+import { enableCompileCache } from './compile-cache.ts';
 
-saveBytecode(MEMBER_SCRIPT);
+enableCompileCache();
+await import('./member-command.ts');
+await import('./replica-command.ts');

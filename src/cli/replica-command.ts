@@ -2,7 +2,7 @@
 
 import type { Runtime } from '../config/index.ts';
 import { ConfigError, REPLICA_USAGE, type ReplicaConfig, replicaConfig } from '../config/index.ts';
-import { compileSooner, createLogger } from '../ops/index.ts';
+import { createLogger } from '../ops/index.ts';
 import { startReplica } from '../server/index.ts';
 import type { ProgramIo } from './program-io.ts';
 
@@ -26,7 +26,6 @@ export async function replicaCommand(argv: readonly string[], runtime: Runtime, 
   const logger = createLogger(config.server.log);
   for (const { level, message, fields } of config.notes) logger[level](message, fields);
   try {
-    compileSooner();
     await startReplica(config, logger);
     return 0;
   } catch (error) {

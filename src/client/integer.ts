@@ -23,7 +23,7 @@ export function numberOf(value: Int64): number {
     typeof value === 'number'
       ? value
       : (value.unsigned ? value.high >>> 0 : value.high) * TWO_POW_32 + (value.low >>> 0);
-  assert(Number.isSafeInteger(number), `an integer beyond 2^53: ${number}`);
+  assert(Number.isSafeInteger(number), () => `an integer beyond 2^53: ${number}`);
   return number;
 }
 

@@ -45,7 +45,7 @@ export class RangeResponseEncoder {
   }
 
   finish(): EncodedMessage {
-    assert(this.#left === 0, `${this.#left} pairs have not been written`);
+    assert(this.#left === 0, () => `${this.#left} pairs have not been written`);
     writeHeader(this.#writer, this.#header);
     return this.#writer.finish();
   }

@@ -40,7 +40,7 @@ export function writeVarint(to: Bytes, at: number, value: number): number {
 
 /** Writes an id of 64 bits at `at`; returns the position behind it. */
 export function writeIdVarint(to: Bytes, at: number, id: bigint): number {
-  assert(id >= 0n && id <= 0xffff_ffff_ffff_ffffn, `not an id of 64 bits: ${id}`);
+  assert(id >= 0n && id <= 0xffff_ffff_ffff_ffffn, () => `not an id of 64 bits: ${id}`);
   let position = at;
   let rest = id;
   while (rest >= 0x80n) {

@@ -149,7 +149,7 @@ export class Leases {
       this.detach(key);
       return;
     }
-    assert(this.exists(id), `missing: lease ${id} of a key`);
+    assert(this.exists(id), () => `missing: lease ${id} of a key`);
     this.#keys.attach(key, id);
   }
 

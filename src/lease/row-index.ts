@@ -28,7 +28,7 @@ export class RowIndex {
   add(key: bigint, row: number): void {
     const tree = this.#tree;
     const isNew = tree.add(pageKeyOf(KEY, key));
-    assert(isNew, `a second row for ${key}`);
+    assert(isNew, () => `a second row for ${key}`);
     tree.changed(0, IS_ALIVE, 0);
     tree.words[tree.at] = row;
   }

@@ -22,14 +22,18 @@ export function eventsOf(
   from = 0,
   to: number = operationsOf(state, main),
 ): readonly Event[] {
-  assert(main >= state.compactRevision, `the events of revision ${main}, compacted at ${state.compactRevision}`);
-  assert(main <= state.currentRevision, `the events of revision ${main}, the newest being ${state.currentRevision}`);
+  assert(main >= state.compactRevision, () => `the events of revision ${main}, compacted at ${state.compactRevision}`);
+  assert(
+    main <= state.currentRevision,
+    () => `the events of revision ${main}, the newest being ${state.currentRevision}`,
+  );
   if (main <= 1) return NO_EVENTS;
   const events: Event[] = [];
   for (let sub = from; sub < to; sub++) {
     const record = state.backend.getRecord(main, sub);
     if (record !== undefined) events.push(eventOf(record, main, sub));
-    else assert(main === state.compactRevision || state.isSparse, `missing: the record of revision ${main}.${sub}`);
+    else
+      assert(main === state.compactRevision || state.isSparse, () => `missing: the record of revision ${main}.${sub}`);
   }
   return events;
 }

@@ -287,7 +287,7 @@ export class KeyEntry {
   tombstone(main: number, sub: number): void {
     const place = this.#at();
     const { words, at } = place;
-    assert(isPutAt(words, at), `a tombstone at ${main}.${sub} for a key that is not there`);
+    assert(isPutAt(words, at), () => `a tombstone at ${main}.${sub} for a key that is not there`);
     const before = traitsAt(words, at);
     replace(this.#chains, words, at, main, sub);
     writeRevision(words, at, main, sub, 0, 0);

@@ -21,7 +21,7 @@ export function* takeRevisionSteps(
   pairs: readonly KeyValue[],
 ): Steps<readonly Event[]> {
   assert(!state.writing, 'one write at a time');
-  assert(main > state.currentRevision, `revision ${main} after ${state.currentRevision}`);
+  assert(main > state.currentRevision, () => `revision ${main} after ${state.currentRevision}`);
   state.writing = true;
   const events: Event[] = [];
   for (const pair of pairs) {

@@ -1,14 +1,11 @@
 /** What an operator sees: log, metrics, failpoints. Start at logger.ts and metrics.ts. */
 
 export type { Logger } from '../base/index.ts';
-export { compileSooner } from './compilation.ts';
 export * from './failpoints/gofail.ts';
 export type { LogRotation } from './log-file.ts';
 export * from './logger.ts';
 export type { Counts, Live } from './metric-names.ts';
 export * from './metrics.ts';
-export { collectRarely } from './old-generation.ts';
 export { descriptorLimit } from './process-metrics.ts';
 export * from './rate-limited-log.ts';
 export { notifyReady } from './readiness.ts';
-export { boundYoungGeneration } from './young-generation.ts';

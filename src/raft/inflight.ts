@@ -24,7 +24,10 @@ export class Inflight {
   #bytes = 0;
 
   constructor(messagesMax: number, bytesMax: number) {
-    assert(messagesMax > 0 && bytesMax > 0, `a window must have room: ${messagesMax} messages, ${bytesMax} bytes`);
+    assert(
+      messagesMax > 0 && bytesMax > 0,
+      () => `a window must have room: ${messagesMax} messages, ${bytesMax} bytes`,
+    );
     this.#messagesMax = messagesMax;
     this.#bytesMax = bytesMax;
   }
@@ -45,7 +48,7 @@ export class Inflight {
   add(lastIndex: number, bytes: number): void {
     assert(!this.full, 'the window is full');
     const newest = this.#sent.at(-1);
-    assert(newest === undefined || newest.lastIndex < lastIndex, `the window must grow: ${lastIndex}`);
+    assert(newest === undefined || newest.lastIndex < lastIndex, () => `the window must grow: ${lastIndex}`);
     this.#sent.push({ lastIndex, bytes });
     this.#bytes += bytes;
   }

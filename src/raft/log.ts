@@ -57,7 +57,7 @@ export class Log {
     this.#applied = Math.max(applied, offset.index);
     this.#applying = this.#applied;
     this.#commit = Math.max(commit, this.#applied);
-    assert(this.#commit <= this.lastIndex, `commit ${this.#commit} is beyond the log's end ${this.lastIndex}`);
+    assert(this.#commit <= this.lastIndex, () => `commit ${this.#commit} is beyond the log's end ${this.lastIndex}`);
     this.#unappliedBytes = this.#bytesIn(this.#applied + 1, this.#commit);
   }
 
@@ -141,7 +141,7 @@ export class Log {
 
   /** Entries from `from` to `to`, both included, as many as fit in `bytesMax` but at least one if there is one. */
   slice(from: number, to: number, bytesMax: number): Entry[] {
-    assert(from > this.#offset.index, `entry ${from} is compacted (up to ${this.#offset.index})`);
+    assert(from > this.#offset.index, () => `entry ${from} is compacted (up to ${this.#offset.index})`);
     const entries: Entry[] = [];
     let bytes = 0;
     for (let index = from; index <= Math.min(to, this.lastIndex); index++) {
@@ -168,7 +168,7 @@ export class Log {
 
   /** Takes away the entry at `from` and all after it, which no quorum can have. */
   truncate(from: number): void {
-    assert(from > this.#commit, `entry ${from} cannot be taken back: committed up to ${this.#commit}`);
+    assert(from > this.#commit, () => `entry ${from} cannot be taken back: committed up to ${this.#commit}`);
     this.#unstableBytes -= this.#bytesIn(Math.max(from, this.#stable + 1), this.lastIndex);
     this.#entries.splice(from - this.#offset.index - 1);
     this.#stable = Math.min(this.#stable, from - 1);
@@ -179,7 +179,7 @@ export class Log {
   /** Raises the commit index; it never falls. */
   commitTo(index: number): void {
     if (index <= this.#commit) return;
-    assert(index <= this.lastIndex, `commit ${index} is beyond the log's end ${this.lastIndex}`);
+    assert(index <= this.lastIndex, () => `commit ${index} is beyond the log's end ${this.lastIndex}`);
     this.#unappliedBytes += this.#bytesIn(this.#commit + 1, index);
     this.#commit = index;
   }
@@ -224,7 +224,7 @@ export class Log {
 
   /** The owner has applied everything up to `index`. */
   appliedTo(index: number): void {
-    assert(index <= this.#applying, `applied ${index} was never handed out (up to ${this.#applying})`);
+    assert(index <= this.#applying, () => `applied ${index} was never handed out (up to ${this.#applying})`);
     this.#unappliedBytes -= this.#bytesIn(Math.max(this.#applied, this.#offset.index) + 1, index);
     this.#applied = Math.max(this.#applied, index);
   }
@@ -232,7 +232,7 @@ export class Log {
   /** Forgets the entries up to `index`, which are applied. */
   compact(index: number): void {
     if (index <= this.#offset.index) return;
-    assert(index <= this.#applied, `cannot compact to ${index}: applied up to ${this.#applied}`);
+    assert(index <= this.#applied, () => `cannot compact to ${index}: applied up to ${this.#applied}`);
     const term = present(this.termAt(index), `the term of entry ${index}`);
     this.#entries.splice(0, index - this.#offset.index);
     this.#offset = { index, term };
@@ -250,7 +250,7 @@ export class Log {
 
   /** A snapshot takes the place of the whole log. */
   restore(mark: Position): void {
-    assert(mark.index > this.#commit, `snapshot ${mark.index} is not ahead of commit ${this.#commit}`);
+    assert(mark.index > this.#commit, () => `snapshot ${mark.index} is not ahead of commit ${this.#commit}`);
     this.#entries = [];
     this.#offset = { index: mark.index, term: mark.term };
     this.#writes = [];

@@ -65,7 +65,7 @@ export class Progress {
   }
 
   becomeProbe(next: number): void {
-    assert(next > this.match, `next ${next} must be after match ${this.match}`);
+    assert(next > this.match, () => `next ${next} must be after match ${this.match}`);
     this.#enter('probe');
     this.next = next;
   }

@@ -156,7 +156,7 @@ export class Raft {
   /** Takes a message from another member. */
   step(message: Message): void {
     const state = this.#state;
-    assert(message.to === state.id, `message for ${message.to} came to ${state.id}`);
+    assert(message.to === state.id, () => `message for ${message.to} came to ${state.id}`);
     if (isVoteRequest(message) && ignoresVote(state, message)) return;
     if (message.term > state.term) {
       if (raisesTerm(message)) state.becomeFollower(message.term, undefined);
@@ -218,7 +218,7 @@ export class Raft {
   persisted(number: number): void {
     assert(
       number > this.#persistedNumber && number <= this.#writeNumber,
-      `write ${number} is not under way (${this.#persistedNumber} to ${this.#writeNumber})`,
+      () => `write ${number} is not under way (${this.#persistedNumber} to ${this.#writeNumber})`,
     );
     this.#persistedNumber = number;
     this.#state.log.writesDone(number);
@@ -468,10 +468,10 @@ export class Raft {
   /** The leader of this term has sent a message. */
   #follow(leader: MemberId): void {
     const state = this.#state;
-    assert(state.standing.role !== 'leader', `${leader} and ${state.id} both lead term ${state.term}`);
+    assert(state.standing.role !== 'leader', () => `${leader} and ${state.id} both lead term ${state.term}`);
     assert(
       state.leader === undefined || state.leader === leader,
-      `${leader} and ${state.leader} both lead term ${state.term}`,
+      () => `${leader} and ${state.leader} both lead term ${state.term}`,
     );
     if (state.standing.role !== 'follower') state.becomeFollower(state.term, leader);
     state.setLeader(leader);

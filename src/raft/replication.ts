@@ -86,7 +86,7 @@ export function onAppendEntriesAccepted(
   const progress = leadership.progress.get(message.from);
   if (progress === undefined) return;
   const { index } = message;
-  assert(index <= state.log.lastIndex, `${message.from} accepted ${index}, beyond ${state.log.lastIndex}`);
+  assert(index <= state.log.lastIndex, () => `${message.from} accepted ${index}, beyond ${state.log.lastIndex}`);
   progress.active = true;
   progress.lazyCommit = message.lazyCommit ?? false;
   if (progress.accepted(index)) commitByQuorum(state, leadership);

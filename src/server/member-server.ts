@@ -19,7 +19,7 @@ import {
   type NodeSettings,
   RealClock,
 } from '../node/index.ts';
-import { boundYoungGeneration, collectRarely, compileSooner, notifyReady, openGofail } from '../ops/index.ts';
+import { notifyReady, openGofail } from '../ops/index.ts';
 import {
   DataDirectoryError,
   type DataDirectoryOptions,
@@ -75,13 +75,11 @@ export async function startServer(
   env: Environment,
   greet: () => void,
 ): Promise<void> {
-  boundYoungGeneration();
-  collectRarely();
   const serving = (): Promise<void> => {
     greet();
     return notifyReady(env, logger);
   };
-  await runServer(config, { logger, env, ending: new ShutdownReason(logger), booted: compileSooner, serving });
+  await runServer(config, { logger, env, ending: new ShutdownReason(logger), serving });
 }
 
 /**

@@ -4,7 +4,6 @@ import { randomBytes, randomInt } from 'node:crypto';
 import type { Clock, Logger } from '../base/index.ts';
 import type { ReplicaConfig } from '../config/index.ts';
 import { RealClock } from '../node/index.ts';
-import { boundYoungGeneration, collectRarely } from '../ops/index.ts';
 import { LogThrottle } from '../peer/index.ts';
 import {
   CopiedKeys,
@@ -30,8 +29,6 @@ const GRACE_MS = 1000;
 
 /** Resolves when the replica has stopped. Rejects if it cannot start or go on. */
 export async function startReplica(config: ReplicaConfig, logger: Logger): Promise<void> {
-  boundYoungGeneration();
-  collectRarely();
   for (let restarts = false; ; restarts = true) {
     try {
       await runReplica(config, logger, restarts);

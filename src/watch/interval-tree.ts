@@ -153,7 +153,7 @@ export class IntervalTree<T> {
 
   /** Adds the interval, or gives it a new value. Returns its former value. */
   insert(interval: Interval, value: T): T | undefined {
-    assert(interval.begin < interval.end, `an interval of no keys: [${interval.begin}, ${interval.end})`);
+    assert(interval.begin < interval.end, () => `an interval of no keys: [${interval.begin}, ${interval.end})`);
     const present = this.#node(interval);
     if (present !== undefined) {
       const previous = present.value;

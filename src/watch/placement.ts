@@ -88,7 +88,7 @@ export class Placement {
 
   /** The watcher has been told of everything up to `rev`. */
   toSynced(watcher: Watcher): void {
-    assert(watcher.minRev > this.rev, `watcher ${watcher.id} at ${watcher.minRev} is not synced at ${this.rev}`);
+    assert(watcher.minRev > this.rev, () => `watcher ${watcher.id} at ${watcher.minRev} is not synced at ${this.rev}`);
     this.#enter(watcher, 'synced');
     watcher.restore = false;
     this.synced.add(watcher);
@@ -162,7 +162,7 @@ export class Placement {
    * are.
    */
   restore(rev: number): void {
-    assert(rev >= this.rev, `a store at revision ${rev} cannot replace one at ${this.rev}`);
+    assert(rev >= this.rev, () => `a store at revision ${rev} cannot replace one at ${this.rev}`);
     this.outdated.push({ group: this.synced, next: this.rev + 1 });
     this.synced = new WatcherGroup();
     this.rev = rev;

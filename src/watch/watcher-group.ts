@@ -55,7 +55,7 @@ export class WatcherGroup implements Iterable<Watcher> {
 
   /** Adds a watcher that is in no group. */
   add(watcher: Watcher): void {
-    assert(watcher.group === undefined, `watcher ${watcher.id} is in a group already`);
+    assert(watcher.group === undefined, () => `watcher ${watcher.id} is in a group already`);
     watcher.group = this;
     this.#queue.push(watcher);
     const bucket = this.#bucket(watcher);
@@ -75,7 +75,7 @@ export class WatcherGroup implements Iterable<Watcher> {
     watcher.group = undefined;
     this.#queue.remove(watcher);
     const bucket = this.#bucket(watcher);
-    assert(bucket !== undefined && bucket[watcher.slot] === watcher, `watcher ${watcher.id} has lost its bucket`);
+    assert(bucket !== undefined && bucket[watcher.slot] === watcher, () => `watcher ${watcher.id} has lost its bucket`);
     // The last watcher of the bucket takes its place.
     const last = bucket.pop();
     if (last !== undefined && last !== watcher) {
@@ -104,7 +104,7 @@ export class WatcherGroup implements Iterable<Watcher> {
       if (watchers.length + compacted.length === max) break;
       assert(
         watcher.minRev <= currentRev || watcher.restore,
-        `watcher ${watcher.id} waits to catch up from ${watcher.minRev}, beyond ${currentRev}`,
+        () => `watcher ${watcher.id} waits to catch up from ${watcher.minRev}, beyond ${currentRev}`,
       );
       if (watcher.minRev < compactRev) compacted.push(watcher);
       else watchers.push(watcher);

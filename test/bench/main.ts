@@ -39,7 +39,13 @@ import { startup } from './work-startup.ts';
 
 const RESULTS = join(import.meta.dirname, '../../docs/performance.md');
 /** As the image starts it. */
-const OURS = [process.execPath, '--v8-pool-size=0', resolve(import.meta.dirname, '../../dist/cli/main.js')];
+const OURS = [
+  process.execPath,
+  '--v8-pool-size=0',
+  '--max-semi-space-size=16',
+  '--heap-growing-percent=300',
+  resolve(import.meta.dirname, '../../dist/cli/main.js'),
+];
 /** The works of the table. */
 const WORKS: readonly Work[] = [
   calm,

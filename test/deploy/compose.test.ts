@@ -142,7 +142,7 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     const first =
       "console.log(require('node:fs').readFileSync('/proc/1/cmdline', 'latin1').split('\\0').slice(0, 3).join(' '))";
     expect(await compose('exec', '-T', 'n1', 'node', '-e', first)).toBe(
-      'node --v8-pool-size=0 /opt/watchraft/dist/cli/main.js',
+      'node --v8-pool-size=0 --max-semi-space-size=16 --heap-growing-percent=300 /opt/watchraft/dist/cli/main.js',
     );
   });
 

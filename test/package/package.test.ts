@@ -82,7 +82,7 @@ describe('the package', () => {
 
   test('has neither tests nor sources, and needs no development dependency', async () => {
     const files = await readdir(join(app, 'node_modules/watchraft'), { recursive: true, withFileTypes: true });
-    const odd = files.filter((file) => file.isFile() && !/\.(c?js|json|proto|md|d\.ts)$|^LICENSE$/.test(file.name));
+    const odd = files.filter((file) => file.isFile() && !/\.(js|json|proto|md|d\.ts)$|^LICENSE$/.test(file.name));
     expect(odd.filter(({ parentPath }) => !parentPath.includes('dist/console'))).toEqual([]);
     // The console is there as it is served.
     expect(odd.map(({ name }) => name)).toContain('index.html.br');
@@ -101,7 +101,7 @@ test('the files that its modules look for beside themselves are there', async ()
     const text = await readFile(join(bundle, name), 'utf8');
     for (const [, path = ''] of text.matchAll(/new URL\("(\.[^"]+)", import\.meta\.url\)/g)) wanted.push(path);
   }
-  expect(wanted).toContain('./level-file-program.js');
+  expect(wanted).toContain('../gen/descriptor.json');
   expect(wanted.filter((path) => !existsSync(join(bundle, path)))).toEqual([]);
 });
 
@@ -119,7 +119,7 @@ describe('installed', () => {
     const isReady = (log: string): boolean => log.includes('ready to serve client requests');
     // npx does not hand on the signal that ends it.
     const { stdout } = await runProgram(join(app, 'node_modules/.bin/watchraft'), flags, { until: isReady });
-    expect(stdout).toMatch(/"caller":"cli\/server\.ts:\d+","msg":"ready to serve client requests"/);
+    expect(stdout).toMatch(/"caller":"server\/member-server\.ts:\d+","msg":"ready to serve client requests"/);
   });
 
   test(

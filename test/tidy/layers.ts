@@ -46,7 +46,6 @@ const SIDEWAYS = new Set(['watch -> mvcc']);
 const ONLY: Readonly<Record<string, readonly string[]>> = {
   client: ['base', 'gen'],
   console: [],
-  build: [],
   cluster: ['base', 'client'],
 };
 
@@ -66,7 +65,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'prom-client': ['ops'],
   protobufjs: ['gen', 'codec', 'rpc', 'client'],
   uplot: ['console'],
-  vite: ['build', 'console'],
+  vite: ['console'],
   yaml: ['config'],
 };
 

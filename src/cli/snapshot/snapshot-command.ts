@@ -11,7 +11,7 @@
 import { parseArgs } from 'node:util';
 import { type Logger, messageOf } from '../../base/index.ts';
 import { parseValue } from '../../config/index.ts';
-import { compileSooner, createLogger } from '../../ops/index.ts';
+import { createLogger } from '../../ops/index.ts';
 import type { ProgramIo } from '../program-io.ts';
 import { restoreFile } from './snapshot-restore.ts';
 import { snapshotStatus } from './snapshot-status.ts';
@@ -48,7 +48,6 @@ export interface CommandIo {
 
 /** Runs the command in a process that does nothing else. */
 export function snapshotProgram(argv: readonly string[], io: ProgramIo): Promise<number> {
-  compileSooner();
   return snapshotCommand(argv, {
     ...io,
     logger: createLogger({ level: 'info', format: 'json', outputs: ['default'] }),

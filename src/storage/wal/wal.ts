@@ -215,7 +215,8 @@ export class Wal {
     if (failure !== undefined) return Promise.reject(failure);
     checkSequence(entries, lastBefore);
     const lastIndex = last === undefined ? lastBefore : last.index;
-    if (hardState !== undefined) assert(hardState.commit <= lastIndex, `commit ${hardState.commit} is beyond the log`);
+    if (hardState !== undefined)
+      assert(hardState.commit <= lastIndex, () => `commit ${hardState.commit} is beyond the log`);
     let bytesMax = hardState === undefined ? 0 : walRecordBytesMax(HARD_STATE_BYTES_MAX);
     for (const entry of entries) bytesMax += walEntryBytesMax(entry);
     return this.#enqueue({ entries, hardState, mark: undefined, resets: false, lastIndex, bytesMax });
