@@ -20,6 +20,7 @@ import {
   finish,
   KEYS_PER_STEP,
   type OperationResult,
+  type RevisionEvents,
   type Steps,
   type Store,
 } from '../mvcc/index.ts';
@@ -85,7 +86,7 @@ export interface AuthResult {
 }
 
 export type Applied =
-  | { readonly ok: true; readonly result: MachineResult; readonly events: readonly Event[] }
+  | { readonly ok: true; readonly result: MachineResult; readonly events: RevisionEvents }
   | { readonly ok: false; readonly error: ErrorCode };
 
 /**
@@ -269,7 +270,7 @@ export class Machine {
     this.#state.putItem(LEASE_ITEMS, leaseName(lease.id), encodeLease(lease));
   }
 
-  #leaseChanged(events: readonly Event[]): Applied {
+  #leaseChanged(events: RevisionEvents): Applied {
     return { ok: true, result: { kind: 'lease', revision: this.store.currentRevision }, events };
   }
 

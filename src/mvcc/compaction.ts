@@ -33,10 +33,11 @@ export class CompactionJob {
   }
 
   /**
-   * Whether a read that began before the compaction still needs what would be removed. Steps do nothing until it ends.
+   * Whether steps do nothing for now: a read that began before the compaction still needs what would be removed, or a
+   * write is in flight, whose records reach the disk before its batch is committed.
    */
   get blocked(): boolean {
-    return this.#state.pins.anyBelow(this.#target ?? this.#state.compactRevision);
+    return this.#state.writing || this.#state.pins.anyBelow(this.#target ?? this.#state.compactRevision);
   }
 
   /** Looks at, or removes, about `keysMax` keys or records. Returns whether the job is done. */

@@ -14,6 +14,39 @@ export interface Event {
   readonly isCreate: boolean;
 }
 
+/**
+ * The events of a revision that was just written, in order. Undefined for a large revision: its events are not kept in
+ * memory, and are read from the History instead.
+ */
+export type RevisionEvents = readonly Event[] | undefined;
+
+/** A revision with more events, or more bytes in them, is large. */
+export const REVISION_EVENTS_MAX = 1024;
+const REVISION_EVENT_BYTES_MAX = 4 * 1024 * 1024;
+
+const NO_EVENTS: Event[] = [];
+
+/** Collects the events of a revision while it is written, and drops them when it turns out to be large. */
+export class EventCollector {
+  /** The number of events so far, kept or not. */
+  count = 0;
+  #events: Event[] | undefined = NO_EVENTS;
+  #bytes = 0;
+
+  get events(): RevisionEvents {
+    return this.#events;
+  }
+
+  add(event: Event): void {
+    this.count++;
+    this.#bytes += event.kv.length;
+    // Nearly every revision has one event, and an empty array would grow to seventeen slots.
+    if (this.count === 1) this.#events = [event];
+    else if (this.count > REVISION_EVENTS_MAX || this.#bytes > REVISION_EVENT_BYTES_MAX) this.#events = undefined;
+    else this.#events?.push(event);
+  }
+}
+
 /** What the watchable store reads of the store below it. */
 export interface History {
   /** The newest revision; 1 for an empty store. */

@@ -18,7 +18,7 @@
 import { assert, type Bytes, EMPTY_BYTES, RequestError } from '../base/index.ts';
 import type { Backend, StoreMark } from './backend.ts';
 import { CompactionJob } from './compaction.ts';
-import type { Event, History } from './event.ts';
+import type { Event, History, RevisionEvents } from './event.ts';
 import { HashReading } from './hash.ts';
 import { eventsOf, operationsOf, previousOf } from './history.ts';
 import type { KeyValue } from './key-value.ts';
@@ -44,7 +44,7 @@ import { rangeSteps, WriteTxn } from './write-txn.ts';
 export interface AppliedOperation {
   readonly result: PutResult | DeleteRangeResult | TxnResult;
   /** The events, in order; none if nothing changed. All are of one revision, which is now the current one. */
-  readonly events: readonly Event[];
+  readonly events: RevisionEvents;
 }
 
 export const BEGINNING_KEY = '\0restored';
@@ -212,7 +212,7 @@ export class Store implements History {
    * Takes over a revision of another store, later than all here. `pairs` has the result of each operation, in order; a
    * version of 0 is a delete. Nothing else may be written meanwhile.
    */
-  takeSteps(main: number, pairs: readonly KeyValue[]): Steps<readonly Event[]> {
+  takeSteps(main: number, pairs: Iterable<KeyValue>): Steps<RevisionEvents> {
     return takeRevisionSteps(this.#state, main, pairs);
   }
 
@@ -236,6 +236,13 @@ export class Store implements History {
 
   previousOf(event: Event): Bytes | undefined {
     return previousOf(this.#state, event);
+  }
+
+  /** Keeps compactions from removing what a read at `revision` needs, until the returned function is called once. */
+  pin(revision: number): () => void {
+    const { pins } = this.#state;
+    pins.add(revision);
+    return () => pins.remove(revision);
   }
 
   // ---- Compaction ----

@@ -8,31 +8,27 @@
  */
 
 import { assert } from '../base/index.ts';
-import type { Event } from './event.ts';
+import { type Event, EventCollector, type RevisionEvents } from './event.ts';
 import { encodeTombstone } from './history.ts';
 import { encodeKeyValue, type KeyValue } from './key-value.ts';
 import type { StoreState } from './state.ts';
 import { KEYS_PER_STEP, type Steps } from './steps.ts';
 
 /** A version of 0 is a delete, of which only the key is used. */
-export function* takeRevisionSteps(
-  state: StoreState,
-  main: number,
-  pairs: readonly KeyValue[],
-): Steps<readonly Event[]> {
+export function* takeRevisionSteps(state: StoreState, main: number, pairs: Iterable<KeyValue>): Steps<RevisionEvents> {
   assert(!state.writing, 'one write at a time');
   assert(main > state.currentRevision, () => `revision ${main} after ${state.currentRevision}`);
   state.writing = true;
-  const events: Event[] = [];
+  const events = new EventCollector();
   for (const pair of pairs) {
-    if (events.length > 0 && events.length % KEYS_PER_STEP === 0) yield;
-    events.push(takeChange(state, main, events.length, pair));
+    if (events.count > 0 && events.count % KEYS_PER_STEP === 0) yield;
+    events.add(takeChange(state, main, events.count, pair));
   }
   state.writing = false;
   state.currentRevision = main;
-  if (events.length > 1) state.operationCounts.set(main, events.length);
+  if (events.count > 1) state.operationCounts.set(main, events.count);
   state.putMark();
-  return events;
+  return events.events;
 }
 
 function takeChange(state: StoreState, main: number, sub: number, pair: KeyValue): Event {

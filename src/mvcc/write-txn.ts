@@ -11,7 +11,7 @@
  */
 
 import { assert, type Bytes, type Key, present } from '../base/index.ts';
-import type { Event } from './event.ts';
+import { EventCollector, type RevisionEvents } from './event.ts';
 import { encodeTombstone } from './history.ts';
 import { decodeKeyValue, encodeKeyValue } from './key-value.ts';
 import type {
@@ -27,12 +27,10 @@ import type { KeyRevision } from './revision-numbers.ts';
 import type { StoreState } from './state.ts';
 import { BYTES_PER_KEY, finish, KEYS_PER_STEP, type Steps } from './steps.ts';
 
-const NO_EVENTS: Event[] = [];
-
 export class WriteTxn {
   readonly #state: StoreState;
   readonly #main: number;
-  #events: Event[] = NO_EVENTS;
+  readonly #events = new EventCollector();
   #operations = 0;
   /** Keys that can still be looked at in this step. */
   #left = KEYS_PER_STEP;
@@ -47,7 +45,7 @@ export class WriteTxn {
 
   /** The newest revision that reads in this transaction see: its own, once it has written. */
   get revision(): number {
-    return this.#events.length > 0 ? this.#main : this.#main - 1;
+    return this.#events.count > 0 ? this.#main : this.#main - 1;
   }
 
   /** Puts the pair. Checked before: the lease exists, and with ignoreValue or ignoreLease the key does. */
@@ -55,7 +53,7 @@ export class WriteTxn {
     const { key, prevKv, ignoreValue, ignoreLease } = operation;
     const { backend, index, counters, leases } = this.#state;
     const main = this.#main;
-    const sub = this.#events.length;
+    const sub = this.#events.count;
 
     const replaced = prevKv || ignoreValue || ignoreLease ? index.get(key, main) : undefined;
     const previous = replaced === undefined ? undefined : this.#state.record(replaced);
@@ -70,7 +68,7 @@ export class WriteTxn {
     const kv = encodeKeyValue({ key, createRevision, modRevision: main, version, value, lease });
     backend.putRecord(main, sub, false, kv);
     leases.attach(key, lease);
-    this.#add({ type: 'put', key, main, sub, kv, isCreate: createRevision === main });
+    this.#events.add({ type: 'put', key, main, sub, kv, isCreate: createRevision === main });
     this.#operations++;
     this.#left--;
     counters.puts++;
@@ -94,20 +92,20 @@ export class WriteTxn {
   *deleteRangeSteps({ range, prevKv }: DeleteRangeOperation): Steps<DeleteRangeResult> {
     const { counters } = this.#state;
     const prevKvs: Bytes[] | undefined = prevKv ? [] : undefined;
-    const before = this.#events.length;
+    const before = this.#events.count;
     for (let from: Key | undefined = range.key; from !== undefined; ) {
       if (this.endsStep()) yield;
       from = range.end === undefined ? this.#deleteOne(from, prevKvs) : this.#deleteSome(from, range.end, prevKvs);
     }
     this.#operations++;
     counters.deletes++;
-    const deleted = this.#events.length - before;
+    const deleted = this.#events.count - before;
     return { kind: 'deleteRange', deleted, prevKvs: prevKvs ?? [], revision: this.revision };
   }
 
   #deleteOne(key: Key, prevKvs: Bytes[] | undefined): undefined {
     this.#left--;
-    const replaced = this.#state.index.delete(key, this.#main, this.#events.length);
+    const replaced = this.#state.index.delete(key, this.#main, this.#events.count);
     if (replaced !== undefined) this.#deleted(key, replaced, prevKvs);
   }
 
@@ -122,7 +120,7 @@ export class WriteTxn {
       this.#left--;
       const replaced = entry.get(this.#main);
       if (replaced === undefined) return true;
-      entry.tombstone(this.#main, this.#events.length);
+      entry.tombstone(this.#main, this.#events.count);
       this.#deleted(entry.key, replaced, prevKvs);
       return true;
     });
@@ -133,7 +131,7 @@ export class WriteTxn {
   #deleted(key: Key, replaced: KeyRevision, prevKvs: Bytes[] | undefined): void {
     const { backend, leases } = this.#state;
     const main = this.#main;
-    const sub = this.#events.length;
+    const sub = this.#events.count;
     if (prevKvs !== undefined) {
       const previous = this.#state.record(replaced);
       this.#left -= Math.floor(previous.length / BYTES_PER_KEY);
@@ -141,7 +139,7 @@ export class WriteTxn {
     }
     backend.putRecord(main, sub, true, encodeTombstone(key, 0));
     leases.detach(key);
-    this.#add({ type: 'delete', key, main, sub, kv: encodeTombstone(key, main), isCreate: false });
+    this.#events.add({ type: 'delete', key, main, sub, kv: encodeTombstone(key, main), isCreate: false });
   }
 
   /** Reads a range, own writes included. Throws RequestError futureRevision, compacted. */
@@ -150,23 +148,17 @@ export class WriteTxn {
     return rangeSteps(this.#state, operation, this.revision);
   }
 
-  /** Nearly every transaction has one event. An empty array that grows makes room for seventeen. */
-  #add(event: Event): void {
-    if (this.#events.length === 0) this.#events = [event];
-    else this.#events.push(event);
-  }
-
   /** Makes what was written visible, if anything was. Returns the events in order. */
-  end(): readonly Event[] {
+  end(): RevisionEvents {
     const state = this.#state;
     assert(state.writing, 'a transaction ends once');
     state.writing = false;
     if (this.#operations > 1) state.counters.txns++;
-    if (this.#events.length === 0) return this.#events;
+    if (this.#events.count === 0) return this.#events.events;
     state.currentRevision = this.#main;
-    if (this.#events.length > 1) state.operationCounts.set(this.#main, this.#events.length);
+    if (this.#events.count > 1) state.operationCounts.set(this.#main, this.#events.count);
     state.putMark();
-    return this.#events;
+    return this.#events.events;
   }
 }
 

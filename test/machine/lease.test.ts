@@ -47,7 +47,7 @@ test('a revocation deletes the keys in order, at one revision; without keys it m
   for (const key of ['c', 'a', 'b']) apply(put(key, 7n));
   apply(put('d', 0n));
   const revoked = apply({ kind: 'leaseRevoke', id: 7n });
-  expect(revoked.ok && revoked.events.map(({ type, key, main, sub }) => `${type} ${key} ${main}.${sub}`)).toEqual([
+  expect(revoked.ok && revoked.events?.map(({ type, key, main, sub }) => `${type} ${key} ${main}.${sub}`)).toEqual([
     'delete a 6.0',
     'delete b 6.1',
     'delete c 6.2',

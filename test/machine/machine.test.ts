@@ -87,7 +87,7 @@ test('a rejection is an outcome: it has no events and leaves no trace', () => {
 test('events come with the outcome, one revision each', () => {
   const machine = machineOn(new MapBackend());
   const applied = machine.apply(txn(put('a', '1'), put('b', '2')));
-  expect(applied.ok && applied.events.map(({ type, key, main, sub }) => [type, key, main, sub])).toEqual([
+  expect(applied.ok && applied.events?.map(({ type, key, main, sub }) => [type, key, main, sub])).toEqual([
     ['put', 'a', 2, 0],
     ['put', 'b', 2, 1],
   ]);

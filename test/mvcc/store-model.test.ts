@@ -120,7 +120,7 @@ class Pair {
     const expected = answer(() => this.naive.apply(operation));
     const applied = answer(() => this.store.apply(operation));
     expect(typeof applied === 'string' ? applied : applied.result).toEqual(expected);
-    const events = typeof applied === 'string' ? [] : applied.events;
+    const events = typeof applied === 'string' ? [] : (applied.events ?? []);
     expect(events).toEqual(this.naive.current > before ? this.naive.eventsOf(this.naive.current) : []);
   }
 

@@ -380,7 +380,7 @@ test.each<[string, Operation, string]>([
 
 test('a transaction sees its own writes, and is one revision', () => {
   const { store } = historyOfNine();
-  const { result, events } = store.apply(
+  const { result, events = [] } = store.apply(
     txn(range('b', ''), del('b'), range('b', ''), put('b', 'new'), range('b', ''), txn(put('e', '5'))),
   );
   expect(toldEvents(events)).toEqual(['10.0 delete b', '10.1 create b', '10.2 create e']);

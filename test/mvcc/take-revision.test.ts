@@ -37,7 +37,7 @@ test('a copy has the same pairs, events and hash', () => {
     const writes = [put(key(), `v${i}`, below(prng, 2) === 0 ? 7n : 0n), del('k', `k${below(prng, 8)}`)] as const;
     const kind = below(prng, 4);
     const one = writes[kind === 1 ? 1 : 0];
-    const { events } = original.apply(
+    const { events = [] } = original.apply(
       kind < 2 ? one : { kind: 'txn', compare: [], success: [del('k2', 'k5'), put('k7', `v${i}`)], failure: [] },
     );
     if (events.length === 0) continue;

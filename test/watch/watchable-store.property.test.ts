@@ -141,7 +141,7 @@ function storeWorld(): World {
         if (change.type === 'put') write.put(putOf(change.key, change.value));
         else write.deleteRange({ kind: 'deleteRange', range: { key: change.key, end: undefined }, prevKv: false });
       }
-      return write.end();
+      return write.end() ?? history.eventsOf(history.currentRevision);
     },
     compact(revision) {
       history.compact(revision).step(REMOVED_ROWS);

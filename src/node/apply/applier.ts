@@ -273,8 +273,10 @@ export class Applier {
   #applied(entry: Entry, { id, asked }: Asked, applied: Applied): Told {
     this.#index = entry.index;
     this.#term = entry.term;
-    if (applied.ok && applied.events.length > 0) {
-      this.#allNotified = this.#options.watchers.collect(this.#options.state.store.currentRevision, applied.events);
+    if (applied.ok && applied.events?.length !== 0) {
+      const { store } = this.#options.state;
+      const events = applied.events ?? store.eventsOf(store.currentRevision);
+      this.#allNotified = this.#options.watchers.collect(store.currentRevision, events);
     }
     const begun = this.#now;
     this.#now = this.#options.clock.now();

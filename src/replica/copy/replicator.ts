@@ -10,7 +10,7 @@
  */
 
 import { type Clock, ERRORS, type Logger, present } from '../../base/index.ts';
-import { decodeKeyValue, type Event, type KeyValue } from '../../mvcc/index.ts';
+import { decodeKeyValue, type KeyValue, type RevisionEvents } from '../../mvcc/index.ts';
 import { nextTick, pause, Slices } from '../../node/index.ts';
 import { Interruption, type LogThrottle } from '../../peer/index.ts';
 import { BackendFailedError } from '../../storage/index.ts';
@@ -254,7 +254,7 @@ export class Replicator {
     return step.done === true ? this.#taken(main, step.value) : this.#takeOn(main, steps);
   }
 
-  async #takeOn(main: number, steps: Iterator<undefined, readonly Event[], undefined>): Promise<void> {
+  async #takeOn(main: number, steps: Iterator<undefined, RevisionEvents, undefined>): Promise<void> {
     this.#isMidRevision = true;
     for (;;) {
       await nextTick(this.#options.clock);
@@ -266,10 +266,10 @@ export class Replicator {
     }
   }
 
-  #taken(main: number, events: readonly Event[]): Promise<void> | undefined {
+  #taken(main: number, events: RevisionEvents): Promise<void> | undefined {
     const { state, watchable, revisionWaiters } = this.#options;
     this.commit();
-    const allNotified = watchable.notify(main, events);
+    const allNotified = watchable.notify(main, events ?? state.eventsOf(main));
     revisionWaiters.arrived(main);
     const pressure = state.backend.pressure();
     if (allNotified) return pressure;
