@@ -54,6 +54,7 @@ const PURE = new Set(['base', 'tree', 'raft', 'mvcc', 'watch', 'lease', 'auth', 
 /** A library is met in one place, behind a port of ours; elsewhere nobody knows it. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   '@grpc/grpc-js': ['wire', 'client'],
+  '@node-rs/crc32': ['codec'],
   '@preact/signals': ['console'],
   bcryptjs: ['rpc'],
   'classic-level': ['storage'],
