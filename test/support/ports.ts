@@ -4,9 +4,11 @@
  *
  *     25000   files of vitest's first worker, each 200 ports after the file before it, which may not be gone yet
  *     26000   files of its second worker
+ *
+ * WATCHRAFT_TEST_PORT replaces 25000, so that two checkouts can run their tests at the same time.
  */
 
-const FIRST = 25_000;
+const FIRST = Number(process.env['WATCHRAFT_TEST_PORT'] ?? 25_000);
 const WORKER_PORTS = 1_000;
 const WORKERS = 7;
 const FILE_PORTS = 200;
