@@ -1,5 +1,5 @@
 /**
- * Time is an argument. Code that waits or measures takes a Clock. The member passes the real one (node/real-clock.ts),
+ * Time is an argument. Code that waits or measures takes a Clock. The member passes the real one (clock/real-clock.ts),
  * tests and the simulation one that they advance themselves (test/support/simulated-clock.ts).
  */
 

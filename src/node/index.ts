@@ -15,7 +15,6 @@ export type { PeerEndpoint } from './membership/peer-endpoint.ts';
 export { Node } from './node.ts';
 export type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
 export { Reader } from './read/reader.ts';
-export { RealClock } from './real-clock.ts';
 export { restoreSnapshot } from './snapshot/directory-from-snapshot.ts';
 export { type SavedSnapshot, saveForEtcd } from './snapshot/etcd-export.ts';
 export { EtcdImport, NoEtcdSnapshotError } from './snapshot/etcd-import.ts';

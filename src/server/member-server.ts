@@ -7,6 +7,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Clock, type Failpoints, type Logger, SeededPrng } from '../base/index.ts';
+import { RealClock } from '../clock/index.ts';
 import type { Environment } from '../config/index.ts';
 import { quotaBytesOf, type ServerConfig } from '../config/index.ts';
 import {
@@ -17,7 +18,6 @@ import {
   type Node,
   type NodeIdentity,
   type NodeSettings,
-  RealClock,
 } from '../node/index.ts';
 import { notifyReady, openGofail } from '../ops/index.ts';
 import {

@@ -2,8 +2,8 @@
 
 import { randomBytes, randomInt } from 'node:crypto';
 import type { Clock, Logger } from '../base/index.ts';
+import { RealClock } from '../clock/index.ts';
 import type { ReplicaConfig } from '../config/index.ts';
-import { RealClock } from '../node/index.ts';
 import { LogThrottle } from '../peer/index.ts';
 import {
   CopiedKeys,

@@ -1,7 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { longTimer, TIMER_MS_MAX } from '../../src/base/index.ts';
-import { REAL_CLOCK } from '../../src/client/real-clock.ts';
-import { RealClock } from '../../src/node/index.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const HOURS_1000_MS = 1000 * 3_600_000;
@@ -29,10 +28,8 @@ test('a long delay can be cancelled in each of its parts', () => {
   }
 });
 
-test.each([
-  ['of the server', new RealClock()],
-  ['of the client', REAL_CLOCK],
-])('the clock %s does not fire at once for a delay of 1000 hours', (_whose, clock) => {
+test('the real clock does not fire at once for a delay of 1000 hours', () => {
+  const clock = new RealClock();
   vi.useFakeTimers();
   try {
     const fire = vi.fn();

@@ -3,7 +3,7 @@
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Client, connect, get, json, jsonOf, put, textOf } from '../../src/client/index.ts';
-import { REAL_CLOCK } from '../../src/client/real-clock.ts';
+import { REAL_CLOCK } from '../../src/clock/index.ts';
 import { takePorts } from '../support/ports.ts';
 import { type Running, running, watchraft } from '../support/servers.ts';
 

@@ -5,7 +5,7 @@
 
 import { expect, test } from 'vitest';
 import { Authority } from '../../cluster/certificates/index.ts';
-import { RealClock } from '../../src/node/real-clock.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import { JwtTokens, Passwords } from '../../src/rpc/index.ts';
 import { secretsIn } from '../support/secrets.ts';
 import { BCRYPT_COST_MIN } from '../support/test-auth.ts';

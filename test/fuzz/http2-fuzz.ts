@@ -11,7 +11,7 @@
 
 import { Duplex } from 'node:stream';
 import { SeededPrng } from '../../src/base/index.ts';
-import { RealClock } from '../../src/node/index.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import { type Method, NativeServer, unobserved } from '../../src/wire/index.ts';
 import { clientPreface, frame, grpcMessage, requestHeaders } from '../bench/http2-frame.ts';
 import { NaiveHpack } from '../support/naive-hpack.ts';

@@ -2,7 +2,7 @@
 
 import { connect } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { RealClock } from '../../src/node/index.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import { ASK_METHOD } from '../../src/peer/hello.ts';
 import { RequestChannel } from '../../src/peer/request-channel.ts';
 import { ClientConnection, NativeServer } from '../../src/wire/index.ts';

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Authority } from '../../cluster/certificates/index.ts';
-import { RealClock } from '../../src/node/real-clock.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import { channelOpener, fetchMembers, type OpenChannel } from '../../src/peer/index.ts';
 import { type AllowedNames, addressProblem, Credentials, type RejectedConnection } from '../../src/tls/index.ts';
 import { PortMux } from '../../src/wire/index.ts';

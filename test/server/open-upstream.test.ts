@@ -3,8 +3,8 @@
 import dns from 'node:dns';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import { replicaConfig } from '../../src/config/replica-config.ts';
-import { RealClock } from '../../src/node/index.ts';
 import { LogThrottle } from '../../src/peer/index.ts';
 import { openUpstream } from '../../src/server/open-upstream.ts';
 

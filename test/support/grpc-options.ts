@@ -1,4 +1,4 @@
-import { RealClock } from '../../src/node/real-clock.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import { type GrpcServerOptions, unobserved } from '../../src/wire/index.ts';
 
 /** How tests serve gRPC, but for the methods. */

@@ -2,7 +2,7 @@
 
 import type { Socket } from 'node:net';
 import { type Bytes, type Clock, type Logger, SeededPrng, SILENT_LOGGER } from '../../src/base/index.ts';
-import { RealClock } from '../../src/node/real-clock.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import {
   channelOpener,
   type Exclusion,

@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { type ConnectionOptions, type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { Authority, type Issued, type Subject } from '../../cluster/certificates/index.ts';
-import { RealClock } from '../../src/node/real-clock.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import {
   type CredentialFiles,
   Credentials,

@@ -1,6 +1,6 @@
 /** Options for a backend that writes each commit at once, as most tests want it. */
 
-import { RealClock } from '../../src/node/index.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import type { BackendOptions } from '../../src/storage/index.ts';
 
 export const UNGATHERED: Pick<BackendOptions, 'clock' | 'batchIntervalMs'> = {

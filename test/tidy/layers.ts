@@ -5,13 +5,13 @@
  *     server
  *     config
  *     replica
- *     rpc       client (base and gen only)       console (nothing: it runs in browsers and knows the protocol only)
+ *     rpc       client (no server code)          console (nothing: it runs in browsers and knows the protocol only)
  *     node
  *     peer
  *     storage  wire  ops
  *     machine  codec  tls
  *     raft  mvcc  watch  lease  auth         watch -> mvcc is the one import on a level
- *     tree
+ *     tree  clock  failover
  *     base  gen
  *
  * Pure folders are functions of their arguments: no platform, no packages, no time, no chance, nothing asynchronous.
@@ -23,7 +23,7 @@ import { matches, type Rule, type Source, type Violation, violation } from './so
 
 const LEVELS: readonly (readonly string[])[] = [
   ['base', 'gen'],
-  ['tree'],
+  ['tree', 'clock', 'failover'],
   ['raft', 'mvcc', 'watch', 'lease', 'auth'],
   ['machine', 'codec', 'tls'],
   ['storage', 'wire', 'ops'],
@@ -44,12 +44,12 @@ const SIDEWAYS = new Set(['watch -> mvcc']);
 
 /** Folders that know less than their level would let them. */
 const ONLY: Readonly<Record<string, readonly string[]>> = {
-  client: ['base', 'gen'],
+  client: ['base', 'gen', 'clock', 'failover'],
   console: [],
   cluster: ['base', 'client'],
 };
 
-const PURE = new Set(['base', 'tree', 'raft', 'mvcc', 'watch', 'lease', 'auth', 'machine']);
+const PURE = new Set(['base', 'tree', 'failover', 'raft', 'mvcc', 'watch', 'lease', 'auth', 'machine']);
 
 /** A library is met in one place, behind a port of ours; elsewhere nobody knows it. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {

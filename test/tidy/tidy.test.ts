@@ -41,7 +41,7 @@ const FORBIDDEN = [
   [
     'src/client/client.ts',
     "import { Store } from '../mvcc/index.ts';",
-    'client may import base and gen only, not mvcc',
+    'client may import base and gen and clock and failover only, not mvcc',
   ],
   [
     'cluster/local.ts',

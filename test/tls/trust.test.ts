@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import forge from 'node-forge';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Authority, Issued } from '../../cluster/certificates/index.ts';
-import { RealClock } from '../../src/node/real-clock.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import { Credentials, type FlagFile, LOOK_MS } from '../../src/tls/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';

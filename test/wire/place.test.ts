@@ -7,7 +7,7 @@ import { request as secureRequest } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, expect, test } from 'vitest';
-import { RealClock } from '../../src/node/index.ts';
+import { RealClock } from '../../src/clock/index.ts';
 import { Credentials, type TlsPolicy } from '../../src/tls/index.ts';
 import { type ClientPort, HttpAccess, HttpServer, PortMux } from '../../src/wire/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';

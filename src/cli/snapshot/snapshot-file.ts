@@ -17,8 +17,9 @@ import { pipeline } from 'node:stream/promises';
 import { Worker } from 'node:worker_threads';
 import { createGunzip } from 'node:zlib';
 import { type Bytes, bytesOf, equalBytes, messageOf, SILENT_LOGGER } from '../../base/index.ts';
+import { RealClock } from '../../clock/index.ts';
 import { BoltCorruptError, BoltReader, type BoltSource, isBolt } from '../../codec/index.ts';
-import { NoEtcdSnapshotError, RealClock } from '../../node/index.ts';
+import { NoEtcdSnapshotError } from '../../node/index.ts';
 import { LevelDatabases, NodeDisk, SnapshotCorruptError } from '../../storage/index.ts';
 
 const PAGE_BYTES = 512;

@@ -6,9 +6,10 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from '../../base/index.ts';
+import { RealClock } from '../../clock/index.ts';
 import type { Note } from '../../config/index.ts';
 import { bootstrapProblem, parse, type ServerConfig } from '../../config/index.ts';
-import { EtcdImport, RealClock, restoreSnapshot } from '../../node/index.ts';
+import { EtcdImport, restoreSnapshot } from '../../node/index.ts';
 import { describedCluster } from '../../server/index.ts';
 import { errorCode, LevelDatabases, NodeDisk, openDataDirectory } from '../../storage/index.ts';
 import { type SnapshotFile, withSnapshotFile } from './snapshot-file.ts';

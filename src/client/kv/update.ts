@@ -7,10 +7,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bytes, Status } from '../../base/index.ts';
+import { REAL_CLOCK } from '../../clock/index.ts';
 import type { ClientCalls, WriteOptions } from '../calls.ts';
 import { ClientError } from '../error.ts';
 import { checkNames, type Names } from '../options.ts';
-import { REAL_CLOCK } from '../real-clock.ts';
 import { retryWaitMs } from '../transport/retry.ts';
 import type { Transport } from '../transport/transport.ts';
 import { type BytesInput, bytesOfInput } from './key-input.ts';

@@ -17,10 +17,10 @@
  */
 
 import { type Bytes, type Clock, Status, type Timer } from '../../base/index.ts';
+import { backgroundTimer } from '../../clock/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { ClientError, closedError } from '../error.ts';
 import { bigintOf, numberOf } from '../integer.ts';
-import { inBackground } from '../real-clock.ts';
 import { isStaleToken } from '../transport/authenticator.ts';
 import type { RawStream, StreamStatus } from '../transport/connection.ts';
 import { retryWaitMs } from '../transport/retry.ts';
@@ -178,7 +178,7 @@ export class KeepAliveStream {
   close(): void {
     for (const kept of this.#all()) {
       kept.stop();
-      kept.lapse = inBackground(Math.max(1, kept.lostAt - this.#clock.now()), () => kept.lose(closedError()));
+      kept.lapse = backgroundTimer(Math.max(1, kept.lostAt - this.#clock.now()), () => kept.lose(closedError()));
     }
   }
 

@@ -8,7 +8,7 @@
  */
 
 import type { Clock } from '../../base/index.ts';
-import { REAL_CLOCK } from '../real-clock.ts';
+import { REAL_CLOCK } from '../../clock/index.ts';
 import { type KeepAlive, KeepAliveStream, type KeepAliveTransport } from './keep-alive.ts';
 
 const LEASES_A_STREAM = 32;

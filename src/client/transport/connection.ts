@@ -10,8 +10,8 @@ import {
   type StatusObject,
 } from '@grpc/grpc-js';
 import { type Bytes, EMPTY_BYTES, present, Status, TIMER_MS_MAX } from '../../base/index.ts';
+import { REAL_CLOCK } from '../../clock/index.ts';
 import { ClientError, closedError } from '../error.ts';
-import { REAL_CLOCK } from '../real-clock.ts';
 import { type ClientTls, grpcClientOf } from './endpoint.ts';
 import { HealthProbe, SILENCE_MS } from './health-probe.ts';
 

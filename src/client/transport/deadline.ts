@@ -1,9 +1,9 @@
 /** Ends a wait when a time has passed, or when one of several signals is aborted. Call `end` when the wait is over. */
 
-import { longTimer, Status, type Timer } from '../../base/index.ts';
+import { Status, type Timer } from '../../base/index.ts';
+import { REAL_CLOCK } from '../../clock/index.ts';
 import { ClientError } from '../error.ts';
 import { checkSignal, type Names } from '../options.ts';
-import { REAL_CLOCK } from '../real-clock.ts';
 import { reasonOf } from './connection.ts';
 
 /** Limits of a wait. */
@@ -32,7 +32,7 @@ export class Deadline {
     this.#what = what;
     this.#timeoutMs = timeoutMs;
     const end = (): void => this.#controller.abort(this.tooLate());
-    if (timeoutMs && timeoutMs < Infinity) this.#timer = longTimer(timeoutMs, end, REAL_CLOCK.after);
+    if (timeoutMs && timeoutMs < Infinity) this.#timer = REAL_CLOCK.after(timeoutMs, end);
     if (signal) this.follow(signal);
   }
 

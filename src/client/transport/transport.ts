@@ -7,11 +7,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InterceptingCall, type Interceptor, status } from '@grpc/grpc-js';
 import { type Bytes, present } from '../../base/index.ts';
+import { REAL_CLOCK } from '../../clock/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { ClientError, closedError } from '../error.ts';
 import { numberOfInput } from '../kv/key-input.ts';
 import { checkNames, checkSignal, type Names } from '../options.ts';
-import { REAL_CLOCK } from '../real-clock.ts';
 import { type Credentials, isStaleToken, NO_TOKEN, SignIn } from './authenticator.ts';
 import { Connection, type RawStream, type StreamListeners, type UnaryOptions } from './connection.ts';
 import { Deadline, unlessAborted } from './deadline.ts';

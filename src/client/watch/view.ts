@@ -15,13 +15,13 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bytes, type Key, keyOf } from '../../base/index.ts';
+import { REAL_CLOCK } from '../../clock/index.ts';
 import type { ClientCalls } from '../calls.ts';
 import { ClientError, CompactedError } from '../error.ts';
 import { type BytesInput, bytesOfInput, textOf } from '../kv/key-input.ts';
 import { scan } from '../kv/scan.ts';
 import type { KeyValue } from '../message.ts';
 import { printAs } from '../printing.ts';
-import { REAL_CLOCK } from '../real-clock.ts';
 import { retryWaitMs } from '../transport/retry.ts';
 import { type Change, ChangeFeed } from './change-feed.ts';
 import type { WatchBatch } from './watch.ts';

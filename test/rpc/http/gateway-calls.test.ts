@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
+import { RealClock } from '../../../src/clock/index.ts';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
-import { RealClock } from '../../../src/node/index.ts';
 import { gatewayExchanges } from '../../../src/rpc/index.ts';
 import {
   type DuplexHandler,

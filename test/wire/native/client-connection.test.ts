@@ -3,7 +3,7 @@
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Clock, Status } from '../../../src/base/index.ts';
-import { RealClock } from '../../../src/node/index.ts';
+import { RealClock } from '../../../src/clock/index.ts';
 import { GrpcJsServer } from '../../../src/wire/grpc-js/server.ts';
 import {
   type CallMetadata,

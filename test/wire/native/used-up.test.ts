@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { Duplex } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
 import { RequestError } from '../../../src/base/index.ts';
-import { RealClock } from '../../../src/node/index.ts';
+import { RealClock } from '../../../src/clock/index.ts';
 import {
   type CallListener,
   ClientConnection,
