@@ -11,7 +11,7 @@
  * changed. While auth is off, everything is allowed.
  */
 
-import { finish, type KeyRange, type KeysInOrder, RequestError, type Steps, unreachable } from '../base/index.ts';
+import { finish, type KeyRange, type KeysInOrder, RangeSet, RequestError, type Steps, unreachable } from '../base/index.ts';
 import { type AuthBackend, AuthRecords, type Role, readMark, type User, writeMark } from './auth-records.ts';
 import { type Caller, NOBODY } from './caller.ts';
 import {
@@ -24,7 +24,6 @@ import {
   rangeOfPermission,
 } from './permission.ts';
 import { placeIn } from './place-in.ts';
-import { RangeSet } from './range-set.ts';
 import type { AuthRequest, AuthUserAddRequest } from './request.ts';
 
 export const ROOT_USER = 'root';

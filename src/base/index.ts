@@ -13,6 +13,7 @@ export * from './key.ts';
 export * from './logger.ts';
 export { messageOf } from './message-of.ts';
 export * from './prng.ts';
+export * from './range-set.ts';
 export * from './recent.ts';
 export * from './slab.ts';
 export * from './split-map.ts';

@@ -3,10 +3,9 @@
  * throw RequestError.
  */
 
-import { KEY_INFINITY, type Key, RequestError, unreachable } from '../base/index.ts';
+import { KEY_INFINITY, type Key, RangeSet, RequestError, unreachable } from '../base/index.ts';
 import { internalRequestBytes } from '../codec/index.ts';
 import type { DeleteRangeOperation, Operation, PutOperation, RangeOperation, TxnOperation } from '../mvcc/index.ts';
-import { KeySet } from './key-set.ts';
 
 /** Checks the size of a request as it will be logged against `bytesMax` (--max-request-bytes). */
 export function checkRequestBytes(requestBytes: number, bytesMax: number): void {
@@ -63,7 +62,7 @@ function checkOperation(operation: Operation, budget: number): void {
 /** The keys that a branch might write, whichever branches its inner transactions take. */
 interface Writes {
   readonly puts: Set<Key>;
-  readonly deleted: KeySet;
+  readonly deleted: RangeSet;
 }
 
 /**
@@ -73,7 +72,7 @@ interface Writes {
  */
 function writesOf(branch: readonly Operation[]): Writes {
   const puts = new Set<Key>();
-  const deleted = new KeySet();
+  const deleted = new RangeSet();
   const put = (key: Key): void => {
     if (puts.has(key) || deleted.has(key)) throw new RequestError('duplicateKey');
     puts.add(key);

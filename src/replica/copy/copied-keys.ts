@@ -1,7 +1,6 @@
 /** Which keys a replica copies: all, or those that begin with one of the prefixes of --prefix. */
 
-import { RangeSet } from '../../auth/index.ts';
-import { inRange, type Key, type KeyRange, prefixEnd } from '../../base/index.ts';
+import { type Key, type KeyRange, prefixEnd, RangeSet } from '../../base/index.ts';
 
 /** The smallest key. */
 const FIRST_KEY = '\0';
@@ -27,7 +26,7 @@ export class CopiedKeys {
   }
 
   has(key: Key): boolean {
-    return this.isEverything || this.ranges.some((range) => inRange(range, key));
+    return this.isEverything || this.#set.has(key);
   }
 
   holds(range: KeyRange): boolean {

@@ -2,8 +2,7 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { RangeSet } from '../../src/auth/index.ts';
-import { inRange, KEY_INFINITY, type KeyRange, type KeysInOrder } from '../../src/base/index.ts';
+import { inRange, KEY_INFINITY, type KeyRange, type KeysInOrder, RangeSet } from '../../src/base/index.ts';
 import { keysInOrder } from '../support/lease-book.ts';
 
 /** Every key of at most two of these characters; ranges begin and end at keys, so no key between tells more. */
@@ -82,4 +81,19 @@ test('a list of keys is in the set if each key is; one range is looked up once',
     { key: 'k', end: 'l' },
   ]);
   expect([set.containsAll(counted), looks]).toEqual([true, 3]);
+});
+
+test('ranges can be added in any order, one by one or as a set', () => {
+  const key = fc.constantFrom(...KEYS);
+  const ranges = fc.array(fc.record({ key, end: fc.option(key, { nil: undefined }) }), { maxLength: 8 });
+  fc.assert(
+    fc.property(ranges, ranges, (first, second) => {
+      const set = new RangeSet();
+      for (const one of first) set.add(one);
+      set.addAll(new RangeSet(second));
+      const expected = UNIVERSE.filter((one) => [...first, ...second].some((each) => inRange(each, one)));
+      expect(UNIVERSE.filter((one) => set.has(one))).toEqual(expected);
+    }),
+    { seed: 41, numRuns: 1000 },
+  );
 });
