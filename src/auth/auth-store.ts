@@ -11,7 +11,15 @@
  * changed. While auth is off, everything is allowed.
  */
 
-import { finish, type KeyRange, type KeysInOrder, RangeSet, RequestError, type Steps, unreachable } from '../base/index.ts';
+import {
+  finish,
+  type KeyRange,
+  type KeysInOrder,
+  RangeSet,
+  RequestError,
+  type Steps,
+  unreachable,
+} from '../base/index.ts';
 import { type AuthBackend, AuthRecords, type Role, readMark, type User, writeMark } from './auth-records.ts';
 import { type Caller, NOBODY } from './caller.ts';
 import {

@@ -115,22 +115,20 @@ export interface LeaseAccess {
   readonly here: Pick<Leases, 'size' | 'exists' | 'after'>;
 }
 
-/** Each method that fails rejects with a RequestError. */
-export interface Member {
+/** What members and replicas have in common: a store that clients can read. Methods reject with a RequestError. */
+export interface StoreReader {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   /** The store's revision and the term, for headers. */
   readonly revision: number;
   readonly term: number;
-  /** 0n while this member knows of none. */
+  /** 0n while none is known. */
   readonly leader: bigint;
   readonly isLearner: boolean;
-  /** Logs the request, applies it and resolves to its outcome. Rejects definitely if the request was never logged. */
-  propose(proposal: Proposal): Promise<Outcome>;
-  /** Resolves when this member's store holds everything that had been acknowledged before the call. */
+  /** Resolves when the store holds everything that had been acknowledged before the call. */
   readIndex(): Promise<void>;
   /**
-   * Reads the store at once if that is quick, otherwise in slices. For a linearizable read, call readIndex first.
+   * Reads the store synchronously if that is quick, otherwise in slices. For a linearizable read, call readIndex first.
    * Throws or rejects.
    */
   range(operation: RangeOperation): RangeResult | Promise<RangeResult>;
@@ -138,13 +136,16 @@ export interface Member {
   readTxn(operation: TxnOperation): Promise<TxnResult>;
   hashKv(revision: number): Promise<HashAt>;
   status(): MemberStatus;
+  /** Returns the space that compactions have freed to the file system. Reads and writes continue meanwhile. */
+  defragment(): Promise<void>;
+}
+
+/** A server with a Raft log. Methods reject with a RequestError. */
+export interface Member extends StoreReader {
+  /** Logs the request, applies it and resolves to its outcome. Rejects definitely if the request was never logged. */
+  propose(proposal: Proposal): Promise<Outcome>;
   /** The current state as a file in etcd's format. The caller closes it. */
   snapshot(): Promise<SavedSnapshot>;
-  /**
-   * Returns the space that compactions have freed in this member's store to the file system. Reads and writes go on
-   * meanwhile.
-   */
-  defragment(): Promise<void>;
   members(): readonly ClusterMember[];
   readonly changes: MembershipChanges;
   readonly leases: LeaseAccess;

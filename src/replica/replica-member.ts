@@ -1,24 +1,8 @@
-/**
- * Makes the replica look like a member to the services. It can only read. Calls that need a vote or the log are
- * forwarded to the upstream before they get here; any that do get here are rejected.
- */
+/** The replica as the read services and the probes see it. */
 
-import { AuthStore } from '../auth/index.ts';
-import { type Clock, RequestError } from '../base/index.ts';
-import { Leases } from '../lease/index.ts';
+import type { Clock } from '../base/index.ts';
 import type { RangeOperation, RangeResult, TxnOperation, TxnResult } from '../mvcc/index.ts';
-import {
-  AuthTracker,
-  type ClusterMember,
-  type HashAt,
-  type LeaseAccess,
-  type Member,
-  type MemberStatus,
-  type MembershipChanges,
-  type Outcome,
-  Reader,
-  type SavedSnapshot,
-} from '../node/index.ts';
+import { type HashAt, type MemberStatus, Reader, type StoreReader } from '../node/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
 import type { UpstreamPermissions } from './auth/permissions.ts';
 import type { CopiedState } from './copy/copied-state.ts';
@@ -42,46 +26,20 @@ export interface ReplicaMemberOptions {
   readonly rights: UpstreamPermissions;
 }
 
-const refused = (): Promise<never> => Promise.reject(new RequestError('notCapable'));
-
-export class ReplicaMember implements Member {
+export class ReplicaMember implements StoreReader {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly isLearner = false;
-  /** Always off: permissions.ts asks the upstream what a caller may see. */
-  readonly auth: AuthStore = new AuthStore({ getState: () => undefined, putState: () => undefined });
-  readonly upstreamAuth: Pick<UpstreamPermissions, 'isOn'>;
-  readonly authTracker: AuthTracker;
-  readonly changes: MembershipChanges = {
-    add: refused,
-    remove: refused,
-    promote: refused,
-    update: refused,
-    moveLeader: refused,
-  };
-  readonly leases: LeaseAccess = {
-    grant: refused,
-    revoke: refused,
-    renew: refused,
-    timeOf: refused,
-    list: refused,
-    here: new Leases(),
-    keysOf: () => {
-      throw new RequestError('notCapable');
-    },
-  };
   readonly watchable: WatchableStore;
   readonly #options: ReplicaMemberOptions;
   readonly #reader: Reader;
 
   constructor(options: ReplicaMemberOptions) {
     const { clock, questions, lag } = options;
-    this.upstreamAuth = options.rights;
     this.#options = options;
     this.clusterId = options.clusterId;
     this.memberId = options.memberId;
     this.watchable = options.watchable;
-    this.authTracker = new AuthTracker(clock, 0, () => this.auth);
     const readIndex = async (): Promise<number> => {
       const header = await questions.ask();
       lag.heard(header);
@@ -94,6 +52,10 @@ export class ReplicaMember implements Member {
       applier: options.revisionWaiters,
       observe: () => undefined,
     });
+  }
+
+  get auth(): { readonly enabled: boolean } {
+    return { enabled: this.#options.rights.isOn };
   }
 
   get revision(): number {
@@ -119,10 +81,6 @@ export class ReplicaMember implements Member {
   get leader(): bigint {
     const { lag, upstream } = this.#options;
     return lag.isCurrent ? upstream.leader : 0n;
-  }
-
-  propose(): Promise<Outcome> {
-    return refused();
   }
 
   readIndex(): Promise<void> {
@@ -168,16 +126,8 @@ export class ReplicaMember implements Member {
     return problem === undefined ? behind : `${behind}. ${problem}`;
   }
 
-  snapshot(): Promise<SavedSnapshot> {
-    return refused();
-  }
-
   async defragment(): Promise<void> {
     await this.#options.state.backend.defragment();
-  }
-
-  members(): readonly ClusterMember[] {
-    return [];
   }
 
   /** The number of reads under way. */

@@ -4,14 +4,15 @@ import { type Bytes, type Clock, InvariantError, type KeyRange, type Prng, Reque
 import { decodeTxn } from '../codec/index.ts';
 import { mayWrite } from '../mvcc/index.ts';
 import {
-  Callers,
+  checkTxn,
   healthMethods,
-  kvMethods,
+  KvReads,
   METHOD_TABLE,
-  maintenanceMethods,
   preconditions,
+  rangeStream,
   type SentObserver,
   type ServingState,
+  storeMaintenanceMethods,
   watchMethod,
 } from '../rpc/index.ts';
 import { intercept, type Method, type Methods } from '../wire/index.ts';
@@ -50,7 +51,6 @@ const ELECTION_MS = 1000;
 export function replicaMethods(options: ReplicaMethodsOptions): Methods {
   const { replica, upstream, clock } = options;
   const { member, watchable, revisionWaiters } = replica;
-  const callers = new Callers({ member, clock, jwt: undefined, usesCertificates: false });
   const forwarding: ForwardOptions = {
     link: upstream.link,
     identity: upstream.identity,
@@ -61,9 +61,18 @@ export function replicaMethods(options: ReplicaMethodsOptions): Methods {
   const methods = new Map<string, Method>();
   for (const [name, { kind }] of METHOD_TABLE) methods.set(name, forwarded(forwarding, name, kind));
   const checked = preconditions({ member, clock, electionMs: ELECTION_MS });
-  const here = new Map([
-    ...kvMethods({ ...options, member, callers }),
-    ...maintenanceMethods({ member, callers, clock }),
+  const readOptions = { ...options, member, authorize: () => () => undefined };
+  const reads = new KvReads(readOptions);
+  const readTxn = (request: Bytes): ReturnType<typeof decodeTxn> => {
+    const operation = decodeTxn(request, options.txnOpsMax);
+    checkTxn(operation, options.txnOpsMax);
+    return operation;
+  };
+  const here = new Map<string, Method>([
+    ['/etcdserverpb.KV/Range', { kind: 'unary', handler: (request, call) => reads.range(request, call) }],
+    ['/etcdserverpb.KV/RangeStream', { kind: 'serverStream', handler: rangeStream(readOptions) }],
+    [TXN, { kind: 'unary', handler: (request, call) => reads.txn(readTxn(request), call) }],
+    ...storeMaintenanceMethods(member),
   ]);
   const { keys } = replica;
   const holds = (range: KeyRange): boolean => keys.holds(range);
@@ -79,7 +88,7 @@ export function replicaMethods(options: ReplicaMethodsOptions): Methods {
   );
   const isTxnHere = (request: Bytes): boolean => !mayWrite(decodeTxn(request)) && rangesInTxn(request).every(holds);
   methods.set(TXN, eitherWay(permits.reading(existing(here, TXN), rangesInTxn), existing(methods, TXN), isTxnHere));
-  const watch = watchMethod({ ...options, watchable, header: member, member, callers, permitOf: permits.permitOf });
+  const watch = watchMethod({ ...options, watchable, header: member, access: permits });
   const watchHere = permits.watching(watch);
   const reached = (revision: number): Promise<void> => revisionWaiters.reached(revision);
   const watchAnywhere = (): Method => splitWatch(watchHere, existing(methods, WATCH), { holds, reached });

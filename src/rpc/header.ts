@@ -1,9 +1,9 @@
 /** The header at the head of every answer. */
 
 import type { ResponseHeader } from '../codec/index.ts';
-import type { Member } from '../node/index.ts';
+import type { StoreReader } from '../node/index.ts';
 
 /** `revision`: the store's when the request was read or applied. */
-export function headerOf(member: Member, revision: number = member.revision): ResponseHeader {
+export function headerOf(member: StoreReader, revision: number = member.revision): ResponseHeader {
   return { clusterId: member.clusterId, memberId: member.memberId, revision, term: member.term };
 }

@@ -1,19 +1,15 @@
 /**
- * etcdserverpb.KV. A write is checked, then logged as the bytes that were received. A read first makes sure that this
- * member is up to date, unless it is serializable, then reads the store here.
+ * etcdserverpb.KV. A write is validated, then logged as the bytes that were received. Reads are in kv-reads.ts.
  *
  *     put        decode -> check -> propose -> outcome -> encode
- *     range      decode -> check -> readIndex -> range -> encode
  */
 
-import type { Caller } from '../auth/index.ts';
 import { type Bytes, type Failpoints, RequestError } from '../base/index.ts';
 import {
   type CompactionOperation,
   decodeCompaction,
   decodeDeleteRange,
   decodePut,
-  decodeRange,
   decodeTxn,
   encodeDeleteRangeResponse,
   encodeHeaderOnly,
@@ -21,14 +17,14 @@ import {
   encodeTxnResponse,
 } from '../codec/index.ts';
 import { checkTxnRead } from '../machine/index.ts';
-import { mayWrite, type RangeOperation, type RangeResult, type TxnOperation } from '../mvcc/index.ts';
+import { mayWrite } from '../mvcc/index.ts';
 import type { Member, Outcome, Proposal } from '../node/index.ts';
 import type { CallContext, Message, Method } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerOf } from './header.ts';
-import { encodeRangeInSlices } from './range-encoding.ts';
+import { type AuthorizeRead, KvReads } from './kv-reads.ts';
 import { rangeStream } from './range-stream.ts';
-import { checkDeleteRange, checkPut, checkRange, checkRequestBytes, checkTxn } from './validation.ts';
+import { checkDeleteRange, checkPut, checkRequestBytes, checkTxn } from './validation.ts';
 
 export interface KvOptions {
   readonly member: Member;
@@ -41,10 +37,12 @@ export interface KvOptions {
 }
 
 export function kvMethods(options: KvOptions): readonly (readonly [string, Method])[] {
-  const kv = new KvService(options);
+  const readOptions = { ...options, authorize: readAuthorizer(options) };
+  const reads = new KvReads(readOptions);
+  const kv = new KvService(options, reads);
   return [
-    ['/etcdserverpb.KV/Range', { kind: 'unary', handler: (request, call) => kv.range(request, call) }],
-    ['/etcdserverpb.KV/RangeStream', { kind: 'serverStream', handler: rangeStream(options) }],
+    ['/etcdserverpb.KV/Range', { kind: 'unary', handler: (request, call) => reads.range(request, call) }],
+    ['/etcdserverpb.KV/RangeStream', { kind: 'serverStream', handler: rangeStream(readOptions) }],
     ['/etcdserverpb.KV/Put', { kind: 'unary', handler: (request, call) => kv.put(request, call) }],
     ['/etcdserverpb.KV/DeleteRange', { kind: 'unary', handler: (request, call) => kv.deleteRange(request, call) }],
     ['/etcdserverpb.KV/Txn', { kind: 'unary', handler: (request, call) => kv.txn(request, call) }],
@@ -52,38 +50,26 @@ export function kvMethods(options: KvOptions): readonly (readonly [string, Metho
   ];
 }
 
+function readAuthorizer({ member, callers }: KvOptions): AuthorizeRead {
+  return (call, operation) => {
+    const caller = callers.of(call);
+    if (operation.kind === 'range') member.auth.check(caller, 'read', operation.range);
+    else checkTxnRead(member.auth, caller, operation);
+    return () => member.auth.checkUnmoved(caller);
+  };
+}
+
 type Result = (Outcome & { readonly ok: true })['result'];
 
 class KvService {
   readonly #options: KvOptions;
   readonly #member: Member;
+  readonly #reads: KvReads;
 
-  constructor(options: KvOptions) {
+  constructor(options: KvOptions, reads: KvReads) {
+    this.#reads = reads;
     this.#options = options;
     this.#member = options.member;
-  }
-
-  /** Not an async function, like put: most serializable ranges are answered within the call. */
-  range(request: Bytes, call: CallContext): Message | Promise<Message> {
-    const operation = decodeRange(request);
-    checkRange(operation);
-    if (operation.serializable) return this.#rangeHere(operation, call);
-    if (this.#member.isLearner) throw new RequestError('notSupportedForLearner');
-    return this.#member.readIndex().then(() => this.#rangeHere(operation, call));
-  }
-
-  #rangeHere(operation: RangeOperation, call: CallContext): Message | Promise<Message> {
-    const caller = this.#options.callers.of(call);
-    this.#member.auth.check(caller, 'read', operation.range);
-    const result = this.#member.range(operation);
-    return result instanceof Promise
-      ? result.then((late) => this.#rangeAnswer(caller, late))
-      : this.#rangeAnswer(caller, result);
-  }
-
-  #rangeAnswer(caller: Caller, result: RangeResult): Message | Promise<Message> {
-    this.#member.auth.checkUnmoved(caller);
-    return encodeRangeInSlices(headerOf(this.#member, result.revision), result);
   }
 
   /** The hottest path. Not an async function: that would allocate some three more objects for each call. */
@@ -113,17 +99,9 @@ class KvService {
   async txn(request: Bytes, call: CallContext): Promise<Message> {
     const operation = decodeTxn(request, this.#options.txnOpsMax);
     checkTxn(operation, this.#options.txnOpsMax);
-    const result = mayWrite(operation)
-      ? resultOf(
-          await this.#propose({
-            kind: 'txn',
-            request,
-            by: this.#options.callers.of(call),
-            asked: operation,
-            caller: call,
-          }),
-        )
-      : await this.#readTxn(operation, call);
+    if (!mayWrite(operation)) return await this.#reads.txn(operation, call);
+    const by = this.#options.callers.of(call);
+    const result = resultOf(await this.#propose({ kind: 'txn', request, by, asked: operation, caller: call }));
     if (result.kind !== 'txn') throw unexpected(result);
     return encodeTxnResponse(headerOf(this.#member, result.revision), result);
   }
@@ -136,15 +114,6 @@ class KvService {
     if (result.kind !== 'compaction') throw unexpected(result);
     if (operation.physical) await result.removed;
     return encodeHeaderOnly(headerOf(this.#member, result.revision));
-  }
-
-  async #readTxn(operation: TxnOperation, call: CallContext): Promise<Result> {
-    if (!isSerializable(operation)) await this.#member.readIndex();
-    const caller = this.#options.callers.of(call);
-    checkTxnRead(this.#member.auth, caller, operation);
-    const result = await this.#member.readTxn(operation);
-    this.#member.auth.checkUnmoved(caller);
-    return result;
   }
 
   #propose(proposal: Proposal): Promise<Outcome> {
@@ -162,15 +131,4 @@ function resultOf(outcome: Outcome): Result {
 /** A result of a kind that does not fit the request: a bug in this server. */
 function unexpected(result: Result): Error {
   return new Error(`a request came to a result of kind ${result.kind}`);
-}
-
-/** Whether every range in the transaction is serializable. False if it only has compares. */
-function isSerializable(txn: TxnOperation): boolean {
-  const operations = [...txn.success, ...txn.failure];
-  return (
-    operations.length > 0 &&
-    operations.every((operation) =>
-      operation.kind === 'txn' ? isSerializable(operation) : operation.kind === 'range' && operation.serializable,
-    )
-  );
 }

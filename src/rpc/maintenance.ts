@@ -3,7 +3,7 @@
 import type { Caller } from '../auth/index.ts';
 import { type Bytes, type Clock, EMPTY_BYTES, RequestError } from '../base/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
-import type { Alarm, Member } from '../node/index.ts';
+import type { Alarm, Member, StoreReader } from '../node/index.ts';
 import type { CallContext, Message, Method } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { downgrade } from './downgrade.ts';
@@ -24,17 +24,24 @@ export function maintenanceMethods({
   clock,
 }: MaintenanceOptions): readonly (readonly [string, Method])[] {
   return [
-    ['/etcdserverpb.Maintenance/Status', { kind: 'unary', handler: () => status(member) }],
+    ...storeMaintenanceMethods(member),
     [
       '/etcdserverpb.Maintenance/Alarm',
       { kind: 'unary', handler: (request, call) => alarm(member, request, callers.of(call), call) },
     ],
-    ['/etcdserverpb.Maintenance/HashKV', { kind: 'unary', handler: (request) => hashKv(member, request) }],
-    ['/etcdserverpb.Maintenance/Hash', { kind: 'unary', handler: () => hash(member) }],
     ['/etcdserverpb.Maintenance/MoveLeader', { kind: 'unary', handler: (request) => moveLeader(member, request) }],
     ['/etcdserverpb.Maintenance/Snapshot', snapshotMethod(member, clock)],
-    ['/etcdserverpb.Maintenance/Defragment', { kind: 'unary', handler: () => defragment(member) }],
     ['/etcdserverpb.Maintenance/Downgrade', { kind: 'unary', handler: (request) => downgrade(member, request) }],
+  ];
+}
+
+/** The methods that concern only this server's store. A replica serves them, too. */
+export function storeMaintenanceMethods(member: StoreReader): readonly (readonly [string, Method])[] {
+  return [
+    ['/etcdserverpb.Maintenance/Status', { kind: 'unary', handler: () => status(member) }],
+    ['/etcdserverpb.Maintenance/HashKV', { kind: 'unary', handler: (request) => hashKv(member, request) }],
+    ['/etcdserverpb.Maintenance/Hash', { kind: 'unary', handler: () => hash(member) }],
+    ['/etcdserverpb.Maintenance/Defragment', { kind: 'unary', handler: () => defragment(member) }],
   ];
 }
 
@@ -55,7 +62,7 @@ async function alarm(member: Member, request: Bytes, by: Caller, call: CallConte
   });
 }
 
-async function hashKv(member: Member, request: Bytes): Promise<Message> {
+async function hashKv(member: StoreReader, request: Bytes): Promise<Message> {
   const { revision } = decodeMessage(pb.HashKVRequest, request);
   const at = await member.hashKv(Number(revision));
   return encodeMessage(pb.HashKVResponse, {
@@ -70,13 +77,13 @@ async function hashKv(member: Member, request: Bytes): Promise<Message> {
  * etcd hashes its whole database file, which differs between members anyway. Here there is no such file; the answer is
  * the store's hash.
  */
-async function hash(member: Member): Promise<Message> {
+async function hash(member: StoreReader): Promise<Message> {
   const at = await member.hashKv(0);
   return encodeMessage(pb.HashResponse, { header: headerFields(headerOf(member)), hash: at.hash });
 }
 
 /** The answer is empty, as etcd's is. */
-async function defragment(member: Member): Promise<Message> {
+async function defragment(member: StoreReader): Promise<Message> {
   await member.defragment();
   return EMPTY_BYTES;
 }

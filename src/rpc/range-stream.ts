@@ -10,37 +10,34 @@
 import { type Bytes, type Failpoints, type Key, RequestError } from '../base/index.ts';
 import { decodeRange, encodeRangeStreamResponse } from '../codec/index.ts';
 import { decodeKeyValue, type RangeOperation, type RangeResult } from '../mvcc/index.ts';
-import type { Member } from '../node/index.ts';
+import type { StoreReader } from '../node/index.ts';
 import { type ServerStreamHandler, Writable } from '../wire/index.ts';
-import type { Callers } from './auth/callers.ts';
 import { headerOf } from './header.ts';
+import type { KvReadOptions } from './kv-reads.ts';
 import { checkRange } from './validation.ts';
 
 const FIRST_CHUNK_PAIRS = 10;
 /** Limits the time for a chunk of small pairs. */
 const CHUNK_PAIRS_MAX = 5000;
 
-export interface RangeStreamOptions {
-  readonly member: Member;
+export interface RangeStreamOptions extends KvReadOptions {
   /** The size of a chunk. It may be exceeded by a pair, and by more while the pairs' sizes are unknown. */
   readonly requestBytesMax: number;
-  readonly callers: Callers;
   readonly failpoints?: Failpoints | undefined;
 }
 
 export function rangeStream(options: RangeStreamOptions): ServerStreamHandler {
-  const { callers, failpoints, member, requestBytesMax } = options;
+  const { authorize, failpoints, member, requestBytesMax } = options;
   return async (request, stream, call) => {
     const operation = decodeRange(request);
     checkRange(operation);
     rejectUnsupported(operation);
     if (!operation.serializable) await member.readIndex();
-    const caller = callers.of(call);
-    member.auth.check(caller, 'read', operation.range);
+    const recheck = authorize(call, operation);
     const writable = new Writable(stream, call);
     const chunks = (operation.sortTarget === 'key' ? chunksOf : sortedChunksOf)(member, operation, requestBytesMax);
     for await (const { result, isLast, revision } of chunks) {
-      member.auth.checkUnmoved(caller);
+      recheck();
       await failpoints?.reach('beforeRangeStreamChunk');
       const sent = writable.write(encodeRangeStreamResponse(isLast ? headerOf(member, revision) : undefined, result));
       if (!(await sent)) return;
@@ -67,7 +64,7 @@ interface Chunk {
   readonly revision: number;
 }
 
-async function* chunksOf(member: Member, operation: RangeOperation, bytesWanted: number): AsyncGenerator<Chunk> {
+async function* chunksOf(member: StoreReader, operation: RangeOperation, bytesWanted: number): AsyncGenerator<Chunk> {
   let pairs = FIRST_CHUNK_PAIRS;
   let left = operation.limit === 0 ? Number.POSITIVE_INFINITY : operation.limit;
   let next: RangeOperation = operation;
@@ -90,7 +87,11 @@ async function* chunksOf(member: Member, operation: RangeOperation, bytesWanted:
 }
 
 /** Reads the whole range before the first chunk: the order is another than that of the keys. */
-async function* sortedChunksOf(member: Member, operation: RangeOperation, bytesWanted: number): AsyncGenerator<Chunk> {
+async function* sortedChunksOf(
+  member: StoreReader,
+  operation: RangeOperation,
+  bytesWanted: number,
+): AsyncGenerator<Chunk> {
   const whole = await member.range(operation);
   let from = 0;
   let pairs = FIRST_CHUNK_PAIRS;

@@ -2,12 +2,12 @@
 
 import { ERRORS, SERVER_VERSION, STORAGE_VERSION } from '../base/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
-import type { Member, MemoryStatus } from '../node/index.ts';
+import type { MemoryStatus, StoreReader } from '../node/index.ts';
 import type { Message } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import { encodeMessage, headerFields } from './message.ts';
 
-export function status(member: Member): Message {
+export function status(member: StoreReader): Message {
   const now = member.status();
   // The trailing space is part of protobuf's text format, and so of etcd's answer.
   const errors = now.alarms.map(({ memberId, type }) => `memberID:${memberId} alarm:${type.toUpperCase()} `);

@@ -13,7 +13,7 @@ import {
   replicaMethods,
   type Upstream,
 } from '../replica/index.ts';
-import { Callers, callsAsMethods, ServingState } from '../rpc/index.ts';
+import { callsAsMethods, ServingState } from '../rpc/index.ts';
 import { LevelDatabases, NodeDisk } from '../storage/index.ts';
 import { type MemberMetrics, memberMetrics } from './metrics/member-metrics.ts';
 import { serveMonitoring } from './metrics/monitoring.ts';
@@ -107,7 +107,8 @@ async function serve({ config, clock, logger, tls, metrics, upstream, replica, e
   const { server } = config;
   const serving = new ServingState(true);
   const monitoring = await serveMonitoring({ config: server, clock, logger, tls, node: replica.member, metrics });
-  const callers = new Callers({ member: replica.member, clock, jwt: undefined, usesCertificates: false });
+  // The upstream verifies tokens, so there is nothing to do before a call.
+  const callers = { identify: () => undefined };
   const answers = replicaConsoleCalls({ replica, upstream, clock, isReadOnly: server.console === 'read-only' });
   const methods = replicaMethods({
     replica,

@@ -248,6 +248,7 @@ export class SimulatedReplica implements Server {
       clock,
       watchable: member.watchable,
       header: member,
+      access: code.rpc.memberWatchAccess(member, callers),
       prng: new SeededPrng(prng.next()),
       progressIntervalMs: PROGRESS_MS,
       requestBytesMax: REQUEST_BYTES_MAX,

@@ -1,9 +1,9 @@
 /** /debug/vars: the variables of Go's `expvar` that etcd publishes. Some metric collectors read them. */
 
-import type { Member } from '../../node/index.ts';
+import type { StoreReader } from '../../node/index.ts';
 import { descriptorLimit } from '../../ops/index.ts';
 
-export function debugVars(member: Member): object {
+export function debugVars(member: StoreReader): object {
   const { heapTotal, heapUsed, rss } = process.memoryUsage();
   return {
     // Without the arguments: they may contain a password, and everybody who reaches the port can read this.
@@ -14,7 +14,7 @@ export function debugVars(member: Member): object {
   };
 }
 
-function raftStatus(member: Member): object {
+function raftStatus(member: StoreReader): object {
   const { appliedIndex, committedIndex, leader, term } = member.status();
   return {
     id: member.memberId.toString(16),

@@ -12,7 +12,7 @@
  */
 
 import { type Clock, messageOf } from '../../base/index.ts';
-import type { DiskStatus, Member } from '../../node/index.ts';
+import type { DiskStatus, StoreReader } from '../../node/index.ts';
 import { getOnly, type HttpHandler, type HttpRequest, type HttpResponse, plainError } from '../../wire/index.ts';
 import { firstKeyOf } from './first-key.ts';
 
@@ -25,7 +25,7 @@ export interface ProbeObserver {
 }
 
 export interface ProbeOptions {
-  readonly member: Member;
+  readonly member: StoreReader;
   readonly clock: Clock;
   readonly observer: ProbeObserver;
   /** Further checks of /readyz. */
@@ -76,7 +76,7 @@ const PROBLEMS: Readonly<Record<DiskStatus['state'], string>> = {
   failed: 'has failed',
 };
 
-function brokenDisk(member: Member): DiskStatus | undefined {
+function brokenDisk(member: StoreReader): DiskStatus | undefined {
   return member.status().disks.find(({ state }) => state !== 'writable');
 }
 

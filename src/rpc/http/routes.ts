@@ -10,8 +10,7 @@ export interface HttpRoutesOptions extends ProbeOptions {
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
   /** The content of /debug/watchers. */
   readonly watchers: () => readonly object[];
-  /** Given by a replica, whose own auth store is empty. */
-  readonly upstreamAuth?: { readonly isOn: boolean } | undefined;
+  readonly isAuthEnabled: () => boolean;
 }
 
 const json = (value: unknown): HttpResponse => ({
@@ -25,8 +24,8 @@ const version: HttpHandler = () =>
   json({ etcdserver: SERVER_VERSION, etcdcluster: CLUSTER_VERSION, storage: STORAGE_VERSION });
 
 /** Nobody signs in for this page, so with auth on it names neither keys nor users. */
-function shownWatchers({ member, upstreamAuth, watchers }: HttpRoutesOptions): readonly object[] {
-  if (!(upstreamAuth?.isOn ?? member.auth.enabled)) return watchers();
+function shownWatchers({ isAuthEnabled, watchers }: HttpRoutesOptions): readonly object[] {
+  if (!isAuthEnabled()) return watchers();
   return watchers().map((watcher) => ({ ...watcher, range: undefined, user: undefined }));
 }
 

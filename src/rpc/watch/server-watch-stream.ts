@@ -40,7 +40,7 @@ import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
 import type { Control } from './response-encoder.ts';
 import type { Sending, Sent } from './send-turn.ts';
-import { type Permit, WatchAuthorizer } from './watch-authorizer.ts';
+import type { Permit } from './watch-authorizer.ts';
 import type { WatchService } from './watch-service.ts';
 
 /** Answers that may wait in ctrlStream. At this number the stream is not read. */
@@ -89,13 +89,13 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   #isEnded = false;
 
   constructor(service: WatchService, stream: DuplexStream, call: CallContext) {
-    const { member, callers, permitOf, watchable } = service.options;
-    this.user = callers.userOf(call) ?? call.commonName ?? '';
+    const { access, watchable } = service.options;
+    this.user = access.userOf?.(call) ?? call.commonName ?? '';
     this.#service = service;
     this.#reviewed = service.review.changes;
     this.#stream = stream;
     this.#call = call;
-    this.#permit = permitOf?.(call) ?? new WatchAuthorizer(member, callers, call);
+    this.#permit = access.permitOf(call);
     this.#watchStream = watchable.newWatchStream(this);
   }
 

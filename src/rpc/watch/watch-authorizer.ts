@@ -18,7 +18,24 @@ export interface Permit {
   reasonToCancel(range: KeyRange): ErrorCode | undefined;
 }
 
-export class WatchAuthorizer implements Permit {
+/** Where the watch service gets permissions from. */
+export interface WatchAccess {
+  permitOf(call: CallContext): Permit;
+  /** The user's name, for /debug/watchers and the console. */
+  userOf?(call: CallContext): string | undefined;
+  /** Calls `listener` when users, roles or permissions have changed. */
+  onChanged?(listener: () => void): void;
+}
+
+export function memberWatchAccess(member: Pick<Member, 'auth' | 'authTracker'>, callers: Callers): WatchAccess {
+  return {
+    permitOf: (call) => new WatchAuthorizer(member, callers, call),
+    userOf: (call) => callers.userOf(call),
+    onChanged: (listener) => member.authTracker.onAuthChanged(listener),
+  };
+}
+
+class WatchAuthorizer implements Permit {
   readonly #member: Pick<Member, 'auth'>;
   readonly #callers: Callers;
   readonly #call: CallContext;

@@ -24,6 +24,6 @@ export function watchMethod(options: WatchOptions): Method {
     review: new PermissionReview(turn),
   };
   options.watchable.sendTurns = service.sendTurn;
-  options.member.authTracker.onAuthChanged(() => service.review.changed());
+  options.access.onChanged?.(() => service.review.changed());
   return { kind: 'duplex', handler: (stream, call) => new ServerWatchStream(service, stream, call).serve() };
 }

@@ -1,15 +1,12 @@
 /** What all watch streams of a server share. */
 
 import type { Clock, Failpoints, Prng } from '../../base/index.ts';
-import type { Member } from '../../node/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
-import type { CallContext } from '../../wire/index.ts';
-import type { Callers } from '../auth/callers.ts';
 import type { SharedTurn } from '../shared-turn.ts';
 import type { PermissionReview } from './permission-review.ts';
 import type { HeaderSource, ResponseEncoder } from './response-encoder.ts';
 import type { SendTurn, SentObserver } from './send-turn.ts';
-import type { Permit } from './watch-authorizer.ts';
+import type { WatchAccess } from './watch-authorizer.ts';
 
 export interface WatchOptions {
   readonly watchable: WatchableStore;
@@ -22,11 +19,7 @@ export interface WatchOptions {
   /** --max-request-bytes. With an allowance, it limits the size of a fragment. */
   readonly requestBytesMax: number;
   readonly observe: SentObserver;
-  /** Where permissions are looked up. */
-  readonly member: Pick<Member, 'auth' | 'authTracker'>;
-  readonly callers: Callers;
-  /** Decides on permissions in place of `member` and `callers`. */
-  readonly permitOf?: ((call: CallContext) => Permit) | undefined;
+  readonly access: WatchAccess;
   readonly failpoints?: Failpoints | undefined;
 }
 

@@ -6,7 +6,7 @@
 
 import type { Clock, Logger } from '../../base/index.ts';
 import type { MemberUrl, ServerConfig } from '../../config/index.ts';
-import type { Member } from '../../node/index.ts';
+import type { StoreReader } from '../../node/index.ts';
 import { type Checks, httpRoutes } from '../../rpc/index.ts';
 import type { TlsPolicy } from '../../tls/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
@@ -19,11 +19,11 @@ import type { MemberMetrics } from './member-metrics.ts';
 const WATCHERS_SHOWN_MAX = 1000;
 
 /** A member or a replica. */
-export interface Monitored extends Member {
+export interface Monitored extends StoreReader {
   readonly watchable: WatchableStore;
   /** Further checks of /readyz. */
   readonly readiness?: Checks;
-  readonly upstreamAuth?: { readonly isOn: boolean };
+  readonly auth: { readonly enabled: boolean };
 }
 
 export interface MonitoringOptions {
@@ -87,7 +87,7 @@ function routesOf(clock: Clock, node: Monitored, { metrics }: MemberMetrics): Re
     member: node,
     clock,
     readiness: node.readiness,
-    upstreamAuth: node.upstreamAuth,
+    isAuthEnabled: () => node.auth.enabled,
     observer: {
       health: (isHealthy) => {
         if (isHealthy) metrics.counts.healthSuccesses++;

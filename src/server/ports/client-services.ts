@@ -8,6 +8,7 @@ import {
   callsAsMethods,
   type JwtTokens,
   memberConsoleCalls,
+  memberWatchAccess,
   ServingState,
   services,
   watchMethod,
@@ -49,8 +50,7 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     progressIntervalMs: config.watchProgressMs,
     prng: { next: () => randomInt(2 ** 32) },
     observe: metrics.watchResponsesSent,
-    member: node,
-    callers: auth.callers,
+    access: memberWatchAccess(node, auth.callers),
     failpoints,
   });
   const api = services({

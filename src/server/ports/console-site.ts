@@ -13,7 +13,7 @@ export interface SiteOptions {
   readonly config: ServerConfig;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly callers: Callers;
+  readonly callers: Pick<Callers, 'identify'>;
   readonly answers: ReadonlyMap<string, JsonHandler>;
 }
 

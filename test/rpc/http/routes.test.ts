@@ -26,6 +26,7 @@ function setup(watcher: object = { id: 1 }): Setup {
     },
     metrics: async () => ({ contentType: 'text/x', text: 'up 1\n' }),
     watchers: () => [watcher],
+    isAuthEnabled: () => member.auth.enabled,
   });
   return {
     member,

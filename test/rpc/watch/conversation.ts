@@ -3,7 +3,7 @@
 import { assert, type Bytes, keyOf, SeededPrng } from '../../../src/base/index.ts';
 import { joined } from '../../../src/codec/index.ts';
 import { mvccpb, etcdserverpb as pb } from '../../../src/gen/etcd.js';
-import { type WatchOptions, watchMethod } from '../../../src/rpc/index.ts';
+import { memberWatchAccess, type WatchOptions, watchMethod } from '../../../src/rpc/index.ts';
 import { WatchableStore } from '../../../src/watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream, Message } from '../../../src/wire/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
@@ -159,8 +159,7 @@ export class Conversation {
       progressIntervalMs: options.progressIntervalMs ?? 600_000,
       requestBytesMax: options.requestBytesMax ?? 1_572_864,
       observe: (kind, _seconds, _messages, events) => this.observed.push(`${kind} ${events}`),
-      member,
-      callers: testAuth(member).callers,
+      access: memberWatchAccess(member, testAuth(member).callers),
     };
     const method = watchMethod(watchOptions);
     assert(method.kind === 'duplex', 'Watch is a conversation');

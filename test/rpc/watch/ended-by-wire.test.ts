@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { SeededPrng } from '../../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
-import { watchMethod } from '../../../src/rpc/index.ts';
+import { memberWatchAccess, watchMethod } from '../../../src/rpc/index.ts';
 import { WatchableStore } from '../../../src/watch/index.ts';
 import { GrpcJsServer } from '../../../src/wire/grpc-js/server.ts';
 import { NativeServer } from '../../../src/wire/index.ts';
@@ -37,8 +37,7 @@ test.each([
       progressIntervalMs: 1000,
       requestBytesMax: REQUEST_BYTES_MAX,
       observe: () => undefined,
-      member,
-      callers: testAuth(member).callers,
+      access: memberWatchAccess(member, testAuth(member).callers),
     });
     fixture = new WireFixture(makeServer);
     const { client } = await fixture.serve({ [METHOD]: watch });

@@ -43,7 +43,7 @@ export function memberConsoleCalls(options: MemberConsoleOptions): ReadonlyMap<s
 /** For replicas. */
 export const methodFor = (name: string): string => `/watchraft.Console/${name}`;
 
-export function callsAsMethods(callers: Callers, answers: ReadonlyMap<string, JsonHandler>): Methods {
+export function callsAsMethods(callers: Pick<Callers, 'identify'>, answers: ReadonlyMap<string, JsonHandler>): Methods {
   return new Map(
     Array.from(answers, ([name, answer]): [string, Method] => [
       methodFor(name),
