@@ -47,6 +47,15 @@ export class EventCollector {
   }
 }
 
+/** One revision, which reads the same until it is released, whatever is compacted meanwhile. */
+export interface PinnedRevision {
+  /** As in History. */
+  eventsOf(from: number, to: number): readonly Event[];
+  previousOf(event: Event): Bytes | undefined;
+  /** Lets compactions continue. Further calls do nothing. */
+  release(): void;
+}
+
 /** What the watchable store reads of the store below it. */
 export interface History {
   /** The newest revision; 1 for an empty store. */

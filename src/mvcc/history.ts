@@ -1,7 +1,7 @@
 /** The events of a revision, made from its records. Watchers that start at an old revision get them. */
 
 import { assert, type Bytes, EMPTY_BYTES, type Key } from '../base/index.ts';
-import type { Event } from './event.ts';
+import type { Event, PinnedRevision } from './event.ts';
 import { decodeKeyValue, encodeKeyValue, isRevisionMark } from './key-value.ts';
 import type { StoreState } from './state.ts';
 
@@ -27,13 +27,18 @@ export function eventsOf(
     main <= state.currentRevision,
     () => `the events of revision ${main}, the newest being ${state.currentRevision}`,
   );
+  return readEvents(state, main, from, to, main === state.compactRevision);
+}
+
+/** `isCompacted`: a compaction at this revision may have removed some of its records. */
+function readEvents(state: StoreState, main: number, from: number, to: number, isCompacted: boolean): readonly Event[] {
   if (main <= 1) return NO_EVENTS;
   const events: Event[] = [];
   for (let sub = from; sub < to; sub++) {
     const record = state.backend.getRecord(main, sub);
     if (record !== undefined) events.push(eventOf(record, main, sub));
     else
-      assert(main === state.compactRevision || state.isSparse, () => `missing: the record of revision ${main}.${sub}`);
+      assert(isCompacted || state.isSparse, () => `missing: the record of revision ${main}.${sub}`);
   }
   return events;
 }
@@ -48,10 +53,25 @@ function eventOf(record: Bytes, main: number, sub: number): Event {
  * The pair as it was before the revision of `event`. If a transaction put a key several times, all its events have the
  * pair from before the transaction; if it created the key, none has one. etcd does the same.
  */
-export function previousOf(state: StoreState, { key, main, isCreate }: Event): Bytes | undefined {
-  if (isCreate || main - 1 < state.compactRevision) return undefined;
-  const revision = state.index.get(key, main - 1);
+export function previousOf(state: StoreState, event: Event): Bytes | undefined {
+  return event.main - 1 < state.compactRevision ? undefined : readPrevious(state, event);
+}
+
+function readPrevious(state: StoreState, { key, main, isCreate }: Event): Bytes | undefined {
+  const revision = isCreate ? undefined : state.index.get(key, main - 1);
   return revision === undefined ? undefined : state.record(revision);
+}
+
+/** `main` must not be below the compact revision. */
+export function pinRevision(state: StoreState, main: number): PinnedRevision {
+  assert(main >= state.compactRevision, `a pin of revision ${main}, compacted at ${state.compactRevision}`);
+  const isCompacted = main === state.compactRevision;
+  return {
+    eventsOf: (from, to) => readEvents(state, main, from, to, isCompacted),
+    previousOf: (event) => (isCompacted ? undefined : readPrevious(state, event)),
+    // The revision before has the previous values. Its pin also pauses a compaction at `main` itself.
+    release: state.pins.acquire(main - 1),
+  };
 }
 
 /**

@@ -1,27 +1,37 @@
 /**
- * Revisions that are being read slice by slice. A compaction rejects new reads below it at once. What running reads
- * still need is removed when they are done.
+ * The revisions that reads in flight need. A compaction rejects new reads below it at once, and removes records only
+ * when the older reads have ended.
  */
 
-import { assert } from '../base/index.ts';
+import { present } from '../base/index.ts';
 
 export class Pins {
-  /** The revision of each running read, in any order. There are few, so all are looked at. */
-  readonly #pinned: number[] = [];
+  /** The number of reads at each revision. */
+  readonly #counts = new Map<number, number>();
 
   add(revision: number): void {
-    this.#pinned.push(revision);
+    this.#counts.set(revision, (this.#counts.get(revision) ?? 0) + 1);
   }
 
   remove(revision: number): void {
-    const at = this.#pinned.lastIndexOf(revision);
-    const last = this.#pinned.pop();
-    assert(at >= 0 && last !== undefined, 'whoever lets go of a revision reads at it');
-    if (at < this.#pinned.length) this.#pinned[at] = last;
+    const left = present(this.#counts.get(revision), 'a pin that is removed') - 1;
+    if (left === 0) this.#counts.delete(revision);
+    else this.#counts.set(revision, left);
+  }
+
+  /** Adds a pin, and returns the function that removes it. Further calls of that do nothing. */
+  acquire(revision: number): () => void {
+    this.add(revision);
+    let isPinned = true;
+    return () => {
+      if (isPinned) this.remove(revision);
+      isPinned = false;
+    };
   }
 
   /** Whether anything reads at a revision below `revision`. */
   anyBelow(revision: number): boolean {
-    return this.#pinned.some((pinned) => pinned < revision);
+    for (const pinned of this.#counts.keys()) if (pinned < revision) return true;
+    return false;
   }
 }

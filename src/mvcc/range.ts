@@ -68,7 +68,7 @@ export class RangeReading {
   #readBytes = 0;
   readonly #kvs: Bytes[] = [];
   #done = false;
-  #closed = false;
+  readonly #unpin: () => void;
 
   /**
    * `newest` is the newest revision that the read can see: within a transaction that has written, its own. Throws
@@ -85,7 +85,7 @@ export class RangeReading {
     this.#from = operation.range.key;
     const wantedMax = operation.limit > 0 ? operation.limit + 1 : Number.POSITIVE_INFINITY;
     this.#sort = operation.sortTarget === 'key' ? undefined : new SlicedSort(comparison(operation), wantedMax);
-    state.pins.add(this.#at);
+    this.#unpin = state.pins.acquire(this.#at);
     if (operation.uncounted !== true) state.counters.ranges++;
   }
 
@@ -113,9 +113,7 @@ export class RangeReading {
 
   /** Releases the revision. Needed only if the read is given up before its end; otherwise harmless. */
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
-    this.#state.pins.remove(this.#at);
+    this.#unpin();
   }
 
   /** Returns how many of `rowsMax` are left. */

@@ -18,9 +18,9 @@
 import { assert, type Bytes, EMPTY_BYTES, RequestError } from '../base/index.ts';
 import type { Backend, StoreMark } from './backend.ts';
 import { CompactionJob } from './compaction.ts';
-import type { Event, History, RevisionEvents } from './event.ts';
+import type { Event, History, PinnedRevision, RevisionEvents } from './event.ts';
 import { HashReading } from './hash.ts';
-import { eventsOf, operationsOf, previousOf } from './history.ts';
+import { eventsOf, operationsOf, pinRevision, previousOf } from './history.ts';
 import type { KeyValue } from './key-value.ts';
 import type {
   DeleteRangeOperation,
@@ -159,13 +159,13 @@ export class Store implements History {
     assert(!mayWrite(operation), 'a transaction that only reads');
     const newest = state.currentRevision;
     // The pin holds between the ranges, too.
-    state.pins.add(newest);
+    const unpin = state.pins.acquire(newest);
     try {
       const plan = yield* planSteps(state, operation, newest);
       if (operationsIn(plan) > 1) state.counters.txns++;
       return yield* readPlan(state, plan, newest);
     } finally {
-      state.pins.remove(newest);
+      unpin();
     }
   }
 
@@ -238,11 +238,9 @@ export class Store implements History {
     return previousOf(this.#state, event);
   }
 
-  /** Keeps compactions from removing what a read at `revision` needs, until the returned function is called once. */
-  pin(revision: number): () => void {
-    const { pins } = this.#state;
-    pins.add(revision);
-    return () => pins.remove(revision);
+  /** For a revision that is read in many steps. Compactions remove nothing until it is released. */
+  pin(main: number): PinnedRevision {
+    return pinRevision(this.#state, main);
   }
 
   // ---- Compaction ----
