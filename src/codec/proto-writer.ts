@@ -12,7 +12,7 @@
  * are copied, because a piece has a cost too.
  */
 
-import type { Bytes } from '../base/index.ts';
+import { assert, type Bytes } from '../base/index.ts';
 import { CHUNK_BYTES_MAX, takeChunk } from './chunk-pool.ts';
 
 /** A message as one array, or as pieces to be sent one after the other. */
@@ -23,6 +23,32 @@ export interface Pieces extends ReadonlyArray<Bytes> {
    * The pool chunks that hold the pieces, for a message that is sent once. The sender takes them out and returns them.
    */
   readonly chunks?: Bytes[];
+}
+
+/**
+ * A message whose length is known, and whose bytes are produced while it is sent. It has no pieces of its own. The
+ * server pulls the parts at the client's pace, and stops when the call ends, possibly before the first part.
+ */
+export interface StreamedMessage extends Pieces {
+  readonly streamedBytes: number;
+  readonly parts: AsyncIterable<EncodedMessage>;
+}
+
+/** The parts must have `bytes` bytes together. An error of theirs fails the call. */
+export function streamedMessage(bytes: number, parts: AsyncIterable<EncodedMessage>): StreamedMessage {
+  return Object.assign([], { streamedBytes: bytes, parts });
+}
+
+export function isStreamed(message: EncodedMessage): message is StreamedMessage {
+  return !(message instanceof Uint8Array) && 'parts' in message;
+}
+
+/** All parts as one message in memory, for a receiver that cannot take them one by one. */
+export async function collected(message: EncodedMessage): Promise<EncodedMessage> {
+  if (!isStreamed(message)) return message;
+  const pieces: Bytes[] = [];
+  for await (const part of message.parts) for (const piece of piecesOf(part)) pieces.push(piece);
+  return pieces;
 }
 
 /** Bytes of this length or more are sent without copying. Copying less costs less than another piece. */
@@ -215,17 +241,20 @@ export class ProtoWriter {
 /** Joins the pieces. A message in one piece is returned as it is. */
 export function joined(message: EncodedMessage): Bytes {
   if (message instanceof Uint8Array) return message;
+  assert(!isStreamed(message), 'a streamed message must be collected first');
   return message.length === 1 && message[0] !== undefined ? message[0] : Buffer.concat(message);
 }
 
 /** The message as pieces. */
 export function piecesOf(message: EncodedMessage): readonly Bytes[] {
+  assert(!isStreamed(message), 'a streamed message must be collected first');
   return message instanceof Uint8Array ? [message] : message;
 }
 
 /** Bytes of the whole message. */
 export function lengthOf(message: EncodedMessage): number {
   if (message instanceof Uint8Array) return message.length;
+  if (isStreamed(message)) return message.streamedBytes;
   let length = 0;
   for (const piece of message) length += piece.length;
   return length;

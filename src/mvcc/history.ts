@@ -37,8 +37,7 @@ function readEvents(state: StoreState, main: number, from: number, to: number, i
   for (let sub = from; sub < to; sub++) {
     const record = state.backend.getRecord(main, sub);
     if (record !== undefined) events.push(eventOf(record, main, sub));
-    else
-      assert(isCompacted || state.isSparse, () => `missing: the record of revision ${main}.${sub}`);
+    else assert(isCompacted || state.isSparse, () => `missing: the record of revision ${main}.${sub}`);
   }
   return events;
 }

@@ -13,6 +13,7 @@ export * from './http/exchange.ts';
 export * from './http/route.ts';
 export * from './http/server.ts';
 export * from './interceptor.ts';
+export * from './message-pump.ts';
 export type { CallListener, ClientCall } from './native/client-call.ts';
 export * from './native/client-connection.ts';
 export * from './native/server.ts';

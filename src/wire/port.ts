@@ -9,7 +9,7 @@
 import type { Bytes, Status } from '../base/index.ts';
 import type { EncodedMessage } from '../codec/index.ts';
 
-/** One message: bytes, or pieces of it in order. Do not change it after handing it over. */
+/** One message: bytes, pieces of it in order, or a StreamedMessage. Do not change it after handing it over. */
 export type Message = EncodedMessage;
 
 /** How a call ended. `message` is what the client sees as grpc-message. */

@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Status } from '../../src/base/index.ts';
+import { streamedMessage } from '../../src/codec/index.ts';
 import type { DuplexStream } from '../../src/wire/index.ts';
 import { signal } from '../support/signal.ts';
 import { answerOf } from '../support/wire-client.ts';
@@ -16,8 +17,17 @@ import {
   OTHER,
   serverStream,
   text,
+  unary,
   WireFixture,
 } from '../support/wire-fixture.ts';
+
+const PART_BYTES = 100_000;
+
+/** Part i consists of the byte i. */
+async function* parts(count: number, error?: Error): AsyncGenerator<Uint8Array> {
+  for (let i = 0; i < count; i++) yield Buffer.alloc(PART_BYTES, i);
+  if (error !== undefined) throw error;
+}
 
 export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
   const fixture = new WireFixture(makeServer);
@@ -35,6 +45,38 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
       const answer = await answerOf(client.serverStream(METHOD, bytes('n')));
       expect(answer.code).toBe(0);
       expect(answer.messages.map(text)).toEqual(Array.from({ length: 100 }, (_, i) => `n${i}`));
+    });
+
+    test('a streamed message arrives as one, before what is written after it', async () => {
+      const { client } = await fixture.serve({
+        [METHOD]: serverStream((stream) => {
+          stream.write(bytes('before'));
+          stream.write(streamedMessage(20 * PART_BYTES, parts(20)));
+          stream.write(bytes('after'));
+          stream.end();
+        }),
+        [OTHER]: unary(() => streamedMessage(20 * PART_BYTES, parts(20))),
+      });
+      const whole = text(Buffer.concat(Array.from({ length: 20 }, (_, i) => Buffer.alloc(PART_BYTES, i))));
+      const { code, messages } = await answerOf(client.serverStream(METHOD, bytes('')));
+      expect([code, ...messages.map(text).map((one) => (one === whole ? 'whole' : one))]).toEqual([
+        0,
+        'before',
+        'whole',
+        'after',
+      ]);
+      const response = await client.unary(OTHER, bytes(''));
+      expect(response.messages.map((message) => text(message) === whole)).toEqual([true]);
+    });
+
+    test('a streamed message whose parts fail ends its call, and no other', async () => {
+      const running = await fixture.serve({
+        [METHOD]: echo,
+        [OTHER]: unary(() => streamedMessage(20 * PART_BYTES, parts(10, new Error('a bug')))),
+      });
+      const response = await running.client.unary(OTHER, bytes(''));
+      expect([response.code === Status.ok, response.messages]).toEqual([false, []]);
+      await expectServing(running);
     });
 
     test('a status comes after the messages', async () => {

@@ -8,7 +8,7 @@
 import type { Duplex } from 'node:stream';
 import * as grpc from '@grpc/grpc-js';
 import { type Bytes, Status, TIMER_MS_MAX } from '../../base/index.ts';
-import { lengthOf } from '../../codec/index.ts';
+import { collected, isStreamed, lengthOf } from '../../codec/index.ts';
 import { callStatusOf, INTERNAL, STOPPED } from '../call-status.ts';
 import { Connections } from '../connections.ts';
 import type { MethodObserver } from '../observer.ts';
@@ -86,8 +86,10 @@ export class GrpcJsServer implements GrpcServer {
       call.tellStopped = () => respond(statusObject(STOPPED));
       const succeed = (answer: Message): void => {
         if (!call.isOpen) return;
+        // grpc-js takes only whole messages.
+        if (isStreamed(answer)) return void collected(answer).then(succeed).catch(fail);
         observer.sent(lengthOf(answer));
-        call.end(Status.ok, () => respond(null, answer));
+        return call.end(Status.ok, () => respond(null, answer));
       };
       const fail = (error: unknown): void => {
         const status = this.#statusOf(name, error);

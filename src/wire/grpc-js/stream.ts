@@ -9,8 +9,9 @@
 
 import type { ServerDuplexStream, ServerWritableStream } from '@grpc/grpc-js';
 import { type Bytes, Status } from '../../base/index.ts';
-import { lengthOf } from '../../codec/index.ts';
+import { collected, isStreamed, lengthOf } from '../../codec/index.ts';
 import { OK, STOPPED } from '../call-status.ts';
+import { MessagePump } from '../message-pump.ts';
 import type { MethodObserver } from '../observer.ts';
 import type { CallStatus, DuplexStream, Message, SendStream } from '../port.ts';
 import type { GrpcJsCall } from './call.ts';
@@ -32,6 +33,16 @@ export class GrpcJsSendStream implements SendStream {
   #bufferedBytes = 0;
   #isHeld = false;
   #onWritable: (() => void) | undefined;
+  readonly #pump = new MessagePump({
+    write: (message) => this.write(message),
+    end: (status) => this.end(status),
+    fail: (error) => this.#failed(error),
+    // grpc-js takes only whole messages.
+    stream: async (message) => void this.#send(await collected(message)),
+    drained: () => {
+      if (!this.#isHeld) this.guarded(() => this.#onWritable?.());
+    },
+  });
 
   /** `failed` gets the error of a listener. */
   constructor(
@@ -49,6 +60,11 @@ export class GrpcJsSendStream implements SendStream {
 
   write(message: Message): boolean {
     if (!this.#call.isOpen) return false;
+    return this.#pump.isBusy || isStreamed(message) ? this.#pump.write(message) : this.#send(message);
+  }
+
+  #send(message: Message): boolean {
+    if (!this.#call.isOpen) return false;
     const bytes = lengthOf(message);
     const cost = bytes + MESSAGE_BYTES;
     this.#bufferedBytes += cost;
@@ -63,7 +79,8 @@ export class GrpcJsSendStream implements SendStream {
   }
 
   end(status: CallStatus = OK): void {
-    this.#call.end(status.code, () => this.#tell(status));
+    if (this.#pump.isBusy) this.#pump.end(status);
+    else this.#call.end(status.code, () => this.#tell(status));
   }
 
   /** The call cannot go on: tells the client why, and then the handler that the call is over. */
@@ -91,7 +108,7 @@ export class GrpcJsSendStream implements SendStream {
     this.#bufferedBytes -= cost;
     if (!this.#isHeld || this.#bufferedBytes > SEND_BUFFER_BYTES_MAX / 2) return;
     this.#isHeld = false;
-    this.guarded(() => this.#onWritable?.());
+    if (!this.#pump.isBusy) this.guarded(() => this.#onWritable?.());
   }
 }
 

@@ -9,7 +9,7 @@
  */
 
 import type { Bytes } from '../../base/index.ts';
-import { lengthOf } from '../../codec/index.ts';
+import { isStreamed, lengthOf } from '../../codec/index.ts';
 import type { Message } from '../port.ts';
 import { writeUint32 } from './frame.ts';
 import type { Output } from './output.ts';
@@ -19,8 +19,12 @@ export const PREFIX_BYTES = 5;
 /** What a waiting message costs beside its bytes, so that empty ones count, too. */
 const MESSAGE_COST_BYTES = 256;
 
+const NO_PREFIX = -1;
+
 export class SendQueue {
   readonly #messages: Message[] = [];
+  /** For each: the length in its prefix, or NO_PREFIX. */
+  readonly #lengths: number[] = [];
   #first = 0;
   #bytes = 0;
   /** How far the first message is sent: bytes of its prefix, the next piece, and bytes of that piece. */
@@ -40,12 +44,22 @@ export class SendQueue {
 
   /** Whether the first message has been sent in part. */
   get isWithinMessage(): boolean {
-    return this.#prefixSent > 0;
+    return this.#prefixSent > 0 || this.#lengths[this.#first] === NO_PREFIX;
   }
 
+  /** Adds a message. Of a streamed message it adds only the prefix: the parts must follow. */
   add(message: Message): void {
+    const length = lengthOf(message);
     this.#messages.push(message);
-    this.#bytes += PREFIX_BYTES + lengthOf(message);
+    this.#lengths.push(length);
+    this.#bytes += PREFIX_BYTES + (isStreamed(message) ? 0 : length);
+  }
+
+  /** Adds the next part of a streamed message. */
+  addPart(part: Message): void {
+    this.#messages.push(part);
+    this.#lengths.push(NO_PREFIX);
+    this.#bytes += lengthOf(part);
   }
 
   /** Moves the next `bytes` bytes to the output. There must be that many. */
@@ -55,8 +69,8 @@ export class SendQueue {
     while (left > 0 || this.#isFirstDone()) {
       const message = this.#messages[this.#first];
       if (message === undefined) return;
-      if (this.#prefixSent < PREFIX_BYTES) {
-        left -= this.#movePrefix(output, message, left);
+      if (this.#needsPrefix) {
+        left -= this.#movePrefix(output, left);
         continue;
       }
       const piece = pieceOf(message, this.#piece);
@@ -79,14 +93,18 @@ export class SendQueue {
   /** Whether the first message has been sent completely. */
   #isFirstDone(): boolean {
     const message = this.#messages[this.#first];
-    if (message === undefined || this.#prefixSent < PREFIX_BYTES) return false;
+    if (message === undefined || this.#needsPrefix) return false;
     const piece = pieceOf(message, this.#piece);
     return piece === undefined || piece.length === 0;
   }
 
-  #movePrefix(output: Output, message: Message, left: number): number {
+  get #needsPrefix(): boolean {
+    return this.#prefixSent < PREFIX_BYTES && this.#lengths[this.#first] !== NO_PREFIX;
+  }
+
+  #movePrefix(output: Output, left: number): number {
     const prefix = new Uint8Array(PREFIX_BYTES);
-    writeUint32(prefix, 1, lengthOf(message));
+    writeUint32(prefix, 1, this.#lengths[this.#first] as number);
     const moved = Math.min(left, PREFIX_BYTES - this.#prefixSent);
     output.add(prefix, this.#prefixSent, this.#prefixSent + moved);
     this.#prefixSent += moved;
@@ -101,6 +119,7 @@ export class SendQueue {
     // Sent messages are removed now and then, not one by one.
     if (this.#first * 2 >= this.#messages.length) {
       this.#messages.splice(0, this.#first);
+      this.#lengths.splice(0, this.#first);
       this.#first = 0;
     }
   }

@@ -13,8 +13,9 @@
  */
 
 import { type Bytes, Fifo, Status, type Timer } from '../../base/index.ts';
-import { lengthOf } from '../../codec/index.ts';
+import { isStreamed, lengthOf, type StreamedMessage } from '../../codec/index.ts';
 import { OK, STOPPED } from '../call-status.ts';
+import { MessagePump } from '../message-pump.ts';
 import type { MethodObserver } from '../observer.ts';
 import type { CallStatus, Message, Method } from '../port.ts';
 import { ErrorCode, WINDOW_BYTES_MAX } from './frame.ts';
@@ -87,6 +88,9 @@ export class Stream implements CallStream, Sender, Resumable {
   /** The server is stopping: messages from the client are ignored from here on. */
   #isLeaving = false;
   #onWritable: (() => void) | undefined;
+  #pump: MessagePump | undefined;
+  /** Set while a streamed message waits for space in the queue. */
+  #resumeParts: (() => void) | undefined;
 
   constructor(host: StreamHost, id: number, route: Route, head: RequestHead, sendWindow: number) {
     this.id = id;
@@ -302,6 +306,7 @@ export class Stream implements CallStream, Sender, Resumable {
 
   write(message: Message): boolean {
     if (this.#state !== 'open') return false;
+    if (this.#pump?.isBusy === true || isStreamed(message)) return (this.#pump ??= this.#newPump()).write(message);
     const length = lengthOf(message);
     this.#route.observer.sent(length);
     const bytes = PREFIX_BYTES + length;
@@ -314,10 +319,44 @@ export class Stream implements CallStream, Sender, Resumable {
       return true;
     }
     (this.#queue ??= new SendQueue()).add(message);
+    return this.#queued();
+  }
+
+  /** The queue has grown. Returns whether more may be added. */
+  #queued(): boolean {
     this.#recount();
-    if (this.#sendWindow > 0) transmitter.ready(this);
+    if (this.#sendWindow > 0) this.#host.transmitter.ready(this);
     this.#isHeldBack = this.#queueCost >= STREAM_QUEUED_BYTES_MAX;
     return !this.#isHeldBack;
+  }
+
+  #newPump(): MessagePump {
+    return new MessagePump({
+      write: (message) => this.write(message),
+      end: (status) => this.end(status),
+      fail: (error) => this.fail(error),
+      stream: (message) => this.#sendParts(message),
+      drained: () => {
+        if (!this.#isHeldBack && this.#state === 'open') this.#onWritable?.();
+      },
+    });
+  }
+
+  async #sendParts(message: StreamedMessage): Promise<void> {
+    if (this.#state !== 'open') return;
+    this.#route.observer.sent(message.streamedBytes);
+    (this.#queue ??= new SendQueue()).add(message);
+    this.#queued();
+    for await (const part of message.parts) {
+      if (this.#state !== 'open') return;
+      (this.#queue ??= new SendQueue()).addPart(part);
+      if (this.#queued()) continue;
+      await new Promise<void>((resolve) => {
+        this.#resumeParts = resolve;
+      });
+      this.#resumeParts = undefined;
+      if (this.#state !== 'open') return;
+    }
   }
 
   onWritable(listener: () => void): void {
@@ -326,9 +365,10 @@ export class Stream implements CallStream, Sender, Resumable {
 
   end(status: CallStatus = this.#isLeaving ? STOPPED : OK): void {
     if (this.#state !== 'open') return;
+    if (this.#pump?.isBusy === true) return this.#pump.end(status);
     this.#state = 'ended';
     this.#finish(status);
-    this.#sendStatus(status);
+    return this.#sendStatus(status);
   }
 
   fail(error: unknown): void {
@@ -407,9 +447,10 @@ export class Stream implements CallStream, Sender, Resumable {
     this.#queueCost = cost;
     if (!this.#isHeldBack || cost > STREAM_QUEUED_BYTES_MAX / 2 || this.#state !== 'open') return;
     this.#isHeldBack = false;
+    this.#resumeParts?.();
     // In a turn of its own, because the handler may write a lot and the output is being made right here.
     this.#soon(() => {
-      if (this.#state === 'open') this.#onWritable?.();
+      if (this.#state === 'open' && this.#pump?.isBusy !== true) this.#onWritable?.();
     });
   }
 
@@ -431,8 +472,9 @@ export class Stream implements CallStream, Sender, Resumable {
 
   refuse(status: CallStatus): void {
     if (this.#state !== 'open') return;
+    if (this.#pump?.isBusy === true) return this.#breakOff(status);
     this.#cancelled(status);
-    this.#sendStatus(status);
+    return this.#sendStatus(status);
   }
 
   breakOff(): void {
@@ -441,7 +483,7 @@ export class Stream implements CallStream, Sender, Resumable {
 
   #breakOff(status: CallStatus): void {
     if (this.#state !== 'open') return;
-    const isWithinMessage = this.#queue?.isWithinMessage === true;
+    const isWithinMessage = this.#queue?.isWithinMessage === true || this.#pump?.isBusy === true;
     this.#drop();
     this.#cancelled(status);
     if (!isWithinMessage) return this.#sendStatus(status);
@@ -460,6 +502,7 @@ export class Stream implements CallStream, Sender, Resumable {
 
   #finish(status: CallStatus): void {
     this.#deadline?.cancel();
+    this.#resumeParts?.();
     this.#cancelListeners = undefined;
     this.#held = undefined;
     this.#heldBytes = 0;

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { bytesOf } from '../../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
-import { jsonChunks } from '../../../src/rpc/http/gateway/json-chunks.ts';
+import { JsonChunks } from '../../../src/rpc/http/gateway/json-chunks.ts';
 import { requestOf } from '../../../src/rpc/http/gateway/json-request.ts';
 import { jsonOf } from '../../../src/rpc/http/gateway/json-response.ts';
 import { JsonError } from '../../../src/rpc/http/gateway/json-text.ts';
@@ -147,12 +147,20 @@ test('a large answer has the same text as pieces', () => {
     responses: fc.array(fc.oneof(range, put), { maxLength: 5 }),
   });
   fc.assert(
-    fc.property(answer, fc.integer({ min: 1, max: 200 }), (given, pieceBytes) => {
-      const bytes = pb.TxnResponse.encode(pb.TxnResponse.fromObject(given)).finish();
-      const pieces = [...jsonChunks(TXN.response, bytes, pieceBytes)];
-      expect(pieces.join('')).toBe(jsonOf(TXN.response, bytes));
-      expect(pieces.length).toBeGreaterThanOrEqual(Math.floor(bytes.length / (pieceBytes + 200)));
-    }),
+    fc.property(
+      answer,
+      fc.integer({ min: 1, max: 200 }),
+      fc.integer({ min: 1, max: 300 }),
+      (given, pieceBytes, partBytes) => {
+        const bytes = pb.TxnResponse.encode(pb.TxnResponse.fromObject(given)).finish();
+        const json = new JsonChunks(TXN.response, bytes.length, pieceBytes);
+        const pieces: string[] = [];
+        for (let at = 0; at <= bytes.length; at += partBytes)
+          pieces.push(...json.push(bytes.subarray(at, at + partBytes)));
+        expect(pieces.join('')).toBe(jsonOf(TXN.response, bytes));
+        expect(pieces.length).toBeGreaterThanOrEqual(Math.floor(bytes.length / (pieceBytes + 200)));
+      },
+    ),
   );
 });
 

@@ -6,18 +6,26 @@
  */
 
 import type { Bytes, Clock, Status, Timer } from '../../../base/index.ts';
-import { lengthOf, piecesOf } from '../../../codec/index.ts';
+import {
+  isStreamed,
+  lengthOf,
+  piecesOf,
+  returnChunks,
+  type StreamedMessage,
+  streamedMessage,
+} from '../../../codec/index.ts';
 import { Slices } from '../../../node/index.ts';
-import type {
-  CallContext,
-  CallStatus,
-  DuplexStream,
-  HttpExchange,
-  Message,
-  MethodObserver,
+import {
+  type CallContext,
+  type CallStatus,
+  type DuplexStream,
+  type HttpExchange,
+  type Message,
+  MessagePump,
+  type MethodObserver,
 } from '../../../wire/index.ts';
 import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
-import { CHUNK_BYTES, jsonChunks } from './json-chunks.ts';
+import { CHUNK_BYTES, JsonChunks } from './json-chunks.ts';
 import { jsonOf } from './json-response.ts';
 import type { Shape } from './shape.ts';
 
@@ -65,6 +73,18 @@ export class GatewayCall implements CallContext, DuplexStream {
   /** Resolves when the client is heard again. */
   #paused: Promise<void> | undefined;
   #resume: () => void = () => undefined;
+  #onWritable: () => void = () => undefined;
+  /** Set while a large message waits for the socket to drain. */
+  #resumeSending: (() => void) | undefined;
+  readonly #pump = new MessagePump({
+    write: (message) => this.write(message),
+    end: (status) => this.end(status),
+    fail: (error) => this.fail(error),
+    stream: (message) => this.#sendLarge(message, '{"result":', '}\n'),
+    drained: () => {
+      if (this.isOpen) this.#guarded(this.#onWritable);
+    },
+  });
 
   constructor({ method, streams, exchange, response, observer, clock, statusOf }: GatewayCallOptions) {
     this.method = method;
@@ -78,6 +98,10 @@ export class GatewayCall implements CallContext, DuplexStream {
     this.#clock = clock;
     observer.started();
     exchange.onGone(() => this.#cancel(CANCELED));
+    exchange.onWritable(() => {
+      if (this.#resumeSending !== undefined) this.#resumeSending();
+      else if (!this.#pump.isBusy) this.#guarded(this.#onWritable);
+    });
   }
 
   // ---- what the gateway does ----
@@ -105,11 +129,15 @@ export class GatewayCall implements CallContext, DuplexStream {
   /** The one answer of a call that has one. Resolves when it is sent, or cannot be. */
   async answer(message: Message): Promise<void> {
     if (!this.isOpen) return;
-    const bytes = lengthOf(message);
-    this.#observer.sent(bytes);
-    if (bytes <= CHUNK_BYTES) this.#whole(200, jsonOf(this.#response, message));
-    else await this.#inChunks(message, bytes);
-    if (this.isOpen) this.#over('ended', OK.code);
+    if (isSmall(message)) {
+      this.#observer.sent(lengthOf(message));
+      this.#whole(200, jsonOf(this.#response, message));
+      this.#over('ended', OK.code);
+      return;
+    }
+    this.#deadline?.cancel();
+    await this.#sendLarge(message, '', '');
+    this.end();
   }
 
   // ---- CallContext ----
@@ -132,19 +160,22 @@ export class GatewayCall implements CallContext, DuplexStream {
 
   write(message: Message): boolean {
     if (!this.isOpen) return false;
+    if (!isSmall(message)) return this.#pump.write(this.#asStreamed(message));
+    if (this.#pump.isBusy) return this.#pump.write(message);
     this.#observer.sent(lengthOf(message));
     this.#begin();
     return this.#exchange.write(`{"result":${jsonOf(this.#response, message)}}\n`);
   }
 
   onWritable(listener: () => void): void {
-    this.#exchange.onWritable(() => this.#guarded(listener));
+    this.#onWritable = listener;
   }
 
   end(status: CallStatus = OK): void {
     if (!this.isOpen) return;
+    if (this.#pump.isBusy) return this.#pump.end(status);
     this.#sendStatus(status);
-    this.#over('ended', status.code);
+    return this.#over('ended', status.code);
   }
 
   fail(error: unknown): void {
@@ -204,27 +235,39 @@ export class GatewayCall implements CallContext, DuplexStream {
     this.#exchange.end();
   }
 
-  /** In slices, so that others are served meanwhile, and at the client's pace. */
-  async #inChunks(message: Message, bytesInAll: number): Promise<void> {
-    this.#deadline?.cancel();
-    this.#exchange.keeps(bytesInAll);
+  /** Converts and sends a message in slices, at the client's pace, between two texts. */
+  async #sendLarge(message: Message, before: string, after: string): Promise<void> {
+    const { streamedBytes, parts } = this.#asStreamed(message);
+    this.#observer.sent(streamedBytes);
+    const json = new JsonChunks(this.#response, streamedBytes);
     const slices = new Slices(this.#clock);
-    const bytes = Buffer.allocUnsafeSlow(bytesInAll);
-    let at = 0;
-    for (const piece of piecesOf(message)) {
-      bytes.set(piece, at);
-      at += piece.length;
-      if (slices.isOver) await slices.next();
+    await this.#sendText(before);
+    for await (const part of parts) {
+      for (const piece of piecesOf(part)) {
+        for (const text of json.push(piece)) {
+          await this.#sendText(text);
+          if (!this.isOpen) return;
+          if (slices.isOver) await slices.next();
+        }
+      }
+      if ('chunks' in part && part.chunks !== undefined) returnChunks(part.chunks.splice(0));
     }
-    this.#exchange.onWritable(() => this.resume());
-    for (const text of jsonChunks(this.#response, bytes)) {
-      if (!this.isOpen) return;
-      this.#begin();
-      if (!this.#exchange.write(text)) this.pause();
-      await this.#paused;
-      if (slices.isOver) await slices.next();
-    }
-    if (this.isOpen) this.#exchange.end();
+    await this.#sendText(after);
+  }
+
+  async #sendText(text: string): Promise<void> {
+    if (!this.isOpen || text === '') return;
+    this.#begin();
+    if (this.#exchange.write(text)) return;
+    await new Promise<void>((resolve) => {
+      this.#resumeSending = resolve;
+    });
+    this.#resumeSending = undefined;
+  }
+
+  /** A message that is in memory counts against the limit of the port until it is sent. */
+  #asStreamed(message: Message): StreamedMessage {
+    return isStreamed(message) ? message : streamedMessage(lengthOf(message), keptWhileSent(this.#exchange, message));
   }
 
   #cancel(code: Status): void {
@@ -239,6 +282,7 @@ export class GatewayCall implements CallContext, DuplexStream {
     this.#deadline?.cancel();
     this.#onCancelled = [];
     this.#resume();
+    this.#resumeSending?.();
     this.#guarded(this.#onEnded);
     this.#observer.handled(code, (performance.now() - this.#begunAt) / 1000);
   }
@@ -251,6 +295,16 @@ export class GatewayCall implements CallContext, DuplexStream {
       this.fail(error);
     }
   }
+}
+
+async function* keptWhileSent(exchange: HttpExchange, message: Message): AsyncGenerator<Message> {
+  exchange.keeps(lengthOf(message));
+  yield message;
+  exchange.keeps(0);
+}
+
+function isSmall(message: Message): boolean {
+  return !isStreamed(message) && lengthOf(message) <= CHUNK_BYTES;
 }
 
 /** HTTP wants this header with status 401. Its text is that of etcd's gateway. */
