@@ -14,6 +14,8 @@ export default defineConfig({
     hookTimeout: 180_000,
     expect: { poll: { timeout: 120_000 } },
     maxWorkers: 2,
+    // Keeps transformed modules between runs, which shortens the start of a single test file.
+    experimental: { fsModuleCache: true },
     // Generated JavaScript is large, and Node loads it faster without Vite.
     server: { deps: { external: [/\/src\/gen\//] } },
     projects: [
