@@ -30,7 +30,7 @@ export { preconditions } from './preconditions.ts';
 export { rangeStream } from './range-stream.ts';
 export * from './services.ts';
 export { checkTxn } from './validation.ts';
-export type { SentObserver } from './watch/send-turn.ts';
+export type { SentObserver } from './watch/send-loops.ts';
 export { REPLICA_METADATA } from './watch/server-watch-stream.ts';
 export { memberWatchAccess, type Permit, type WatchAccess } from './watch/watch-authorizer.ts';
 export { watchMethod } from './watch/watch-method.ts';

@@ -11,7 +11,7 @@
  *     storage  wire  ops
  *     machine  codec  tls
  *     raft  mvcc  watch  lease  auth         watch -> mvcc is the one import on a level
- *     tree  clock  failover
+ *     tree  clock  scheduler  failover
  *     base  gen
  *
  * Pure folders are functions of their arguments: no platform, no packages, no time, no chance, nothing asynchronous.
@@ -23,7 +23,7 @@ import { matches, type Rule, type Source, type Violation, violation } from './so
 
 const LEVELS: readonly (readonly string[])[] = [
   ['base', 'gen'],
-  ['tree', 'clock', 'failover'],
+  ['tree', 'clock', 'failover', 'scheduler'],
   ['raft', 'mvcc', 'watch', 'lease', 'auth'],
   ['machine', 'codec', 'tls'],
   ['storage', 'wire', 'ops'],

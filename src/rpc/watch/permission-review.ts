@@ -6,7 +6,7 @@
  *     stream z has an event: it has seen change 6, so it checks, and then sends
  */
 
-import type { SharedTurn } from '../shared-turn.ts';
+import type { Scheduler } from '../../scheduler/index.ts';
 
 export interface ReviewedStream {
   /** Checks the watchers, unless that was done since the last change. */
@@ -15,13 +15,13 @@ export interface ReviewedStream {
 
 export class PermissionReview {
   readonly streams: Set<ReviewedStream> = new Set<ReviewedStream>();
-  readonly #turn: SharedTurn;
+  readonly #scheduler: Scheduler;
   #changes = 0;
   /** The streams that are still to be visited. */
   #left: Iterator<ReviewedStream> | undefined;
 
-  constructor(turn: SharedTurn) {
-    this.#turn = turn;
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
   }
 
   /** How often permissions have changed. */
@@ -33,15 +33,13 @@ export class PermissionReview {
     this.#changes++;
     const isVisiting = this.#left !== undefined;
     this.#left = this.streams.values();
-    if (isVisiting) return;
-    if (this.#turn.hasTime()) this.#visit();
-    else this.#turn.wait(() => this.#visit());
+    if (!isVisiting) this.#scheduler.run(() => this.#visit());
   }
 
   #visit(): void {
     for (let next = this.#left?.next(); next?.done === false; next = this.#left?.next()) {
       next.value.review();
-      if (!this.#turn.hasTime()) return this.#turn.wait(() => this.#visit());
+      if (!this.#scheduler.hasTime()) return this.#scheduler.defer(() => this.#visit());
     }
     this.#left = undefined;
     return undefined;

@@ -16,7 +16,7 @@
  * - Clients that ask more than fits into a turn: each waits with one request, and is not read meanwhile.
  */
 
-import { type Bytes, ERRORS, rangeOf, Status } from '../../base/index.ts';
+import { type Bytes, ERRORS, rangeOf, STEP_BYTES, STEP_ITEMS, Status } from '../../base/index.ts';
 import {
   decodeWatchRequest,
   lengthOf,
@@ -39,7 +39,7 @@ import { RUN_BYTES_MAX } from './large-events.ts';
 import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
 import type { Control } from './response-encoder.ts';
-import type { Sending, Sent } from './send-turn.ts';
+import type { Sending, Sent } from './send-loops.ts';
 import type { Permit } from './watch-authorizer.ts';
 import type { WatchService } from './watch-service.ts';
 
@@ -48,14 +48,10 @@ export const CONTROL_RESPONSES_MAX = 16;
 
 /** A stream sends at most this many messages, or bytes, before the others get their turn. */
 const SHARE_MESSAGES_MAX = 256;
-const SHARE_BYTES_MAX: number = 256 * 1024;
 
 /** With this a replica introduces itself when it opens its watch. */
 export const REPLICA_METADATA = 'watchraft-replica';
 const INTRODUCTION_MAX = 1000;
-
-/** Watchers whose permission is checked before others get their turn. */
-const REVIEWED_PER_TURN_MAX = 1000;
 
 /** Reasons not to read the stream, as bits. */
 type Hold = 1 | 2;
@@ -128,10 +124,10 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   // ---- recvLoop ----
 
   #inTurn(work: () => void): void {
-    const { turn } = this.#service;
-    if (turn.hasTime()) return this.#guarded(work);
+    const { scheduler } = this.#service;
+    if (scheduler.isFree()) return this.#guarded(work);
     this.#hold(TURN);
-    turn.wait(() => {
+    scheduler.defer(() => {
       this.#guarded(work);
       this.#release(TURN);
     });
@@ -243,14 +239,13 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     this.#reviewed = changes;
     this.#underReview = this.#permit.allowsAll ? undefined : this.#watchStream.watchers()[Symbol.iterator]();
     if (this.#underReview === undefined) this.#schedule();
-    else if (this.#service.turn.hasTime()) this.#review();
-    else this.#service.turn.wait(() => this.#review());
+    else this.#service.scheduler.run(() => this.#review());
   }
 
   #review(): void {
     for (let asked = 0; this.#underReview !== undefined && !this.#isEnded; asked++) {
-      if (asked === REVIEWED_PER_TURN_MAX) {
-        this.#service.turn.wait(() => this.#review());
+      if (asked === STEP_ITEMS) {
+        this.#service.scheduler.defer(() => this.#review());
         return;
       }
       const next = this.#underReview.next();
@@ -277,7 +272,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   #schedule(): void {
     if (this.#isScheduled || !this.#maySend) return;
     this.#isScheduled = true;
-    this.#service.sendTurn.add(this);
+    this.#service.sendLoops.add(this);
   }
 
   get #maySend(): boolean {
@@ -296,11 +291,10 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   #send(sent: Sent): boolean {
     this.review();
     const { failpoints } = this.#service.options;
-    const untilBytes = sent.bytes + SHARE_BYTES_MAX;
-    for (let i = 0; i < SHARE_MESSAGES_MAX && sent.bytes < untilBytes; i++) {
+    for (let i = 0, bytes = 0; i < SHARE_MESSAGES_MAX && bytes < STEP_BYTES; i++) {
       const message = this.#maySend ? this.#nextMessage(sent) : undefined;
       if (message === undefined && this.#maySend && this.#delivery?.isUnfinished === true) {
-        sent.bytes += RUN_BYTES_MAX;
+        bytes += RUN_BYTES_MAX;
         continue;
       }
       if (message === undefined) {
@@ -313,7 +307,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
         this.#sendAfter(held, message);
         return false;
       }
-      sent.bytes += lengthOf(message);
+      bytes += lengthOf(message);
       this.#isWritable = this.#stream.write(message);
     }
     return true;
@@ -390,8 +384,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     if (this.#isEnded) return;
     // Nothing is sent until then.
     this.#isWritable = false;
-    if (this.#service.turn.hasTime()) this.#close();
-    else this.#service.turn.wait(() => this.#guarded(() => this.#close()));
+    this.#service.scheduler.run(() => this.#guarded(() => this.#close()));
   }
 
   #end(status?: CallStatus): void {

@@ -1,10 +1,10 @@
 /** Watch.Watch for the table of services. */
 
+import { Scheduler } from '../../scheduler/index.ts';
 import type { Method } from '../../wire/index.ts';
-import { SharedTurn } from '../shared-turn.ts';
 import { PermissionReview } from './permission-review.ts';
 import { ResponseEncoder } from './response-encoder.ts';
-import { SendTurn } from './send-turn.ts';
+import { SendLoops } from './send-loops.ts';
 import { ServerWatchStream } from './server-watch-stream.ts';
 import type { WatchOptions, WatchService } from './watch-service.ts';
 
@@ -12,18 +12,18 @@ import type { WatchOptions, WatchService } from './watch-service.ts';
 const FRAGMENT_OVERHEAD_BYTES: number = 512 * 1024;
 
 export function watchMethod(options: WatchOptions): Method {
-  const turn = new SharedTurn(options.clock);
+  const scheduler = new Scheduler(options.clock);
   const service: WatchService = {
     options,
     encoder: new ResponseEncoder(options.header, options.requestBytesMax + FRAGMENT_OVERHEAD_BYTES),
-    turn,
-    sendTurn: new SendTurn(options.clock, (kind, seconds, messages, events, delayMs) => {
+    scheduler,
+    sendLoops: new SendLoops(options.clock, (kind, seconds, messages, events, delayMs) => {
       if (events > 0) options.watchable.delays.add(delayMs, messages);
       options.observe(kind, seconds, messages, events, delayMs);
     }),
-    review: new PermissionReview(turn),
+    review: new PermissionReview(scheduler),
   };
-  options.watchable.sendTurns = service.sendTurn;
+  options.watchable.sendTurns = service.sendLoops;
   options.access.onChanged?.(() => service.review.changed());
   return { kind: 'duplex', handler: (stream, call) => new ServerWatchStream(service, stream, call).serve() };
 }

@@ -1,11 +1,11 @@
 /** What all watch streams of a server share. */
 
 import type { Clock, Failpoints, Prng } from '../../base/index.ts';
+import type { Scheduler } from '../../scheduler/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
-import type { SharedTurn } from '../shared-turn.ts';
 import type { PermissionReview } from './permission-review.ts';
 import type { HeaderSource, ResponseEncoder } from './response-encoder.ts';
-import type { SendTurn, SentObserver } from './send-turn.ts';
+import type { SendLoops, SentObserver } from './send-loops.ts';
 import type { WatchAccess } from './watch-authorizer.ts';
 
 export interface WatchOptions {
@@ -27,8 +27,8 @@ export interface WatchService {
   readonly options: WatchOptions;
   readonly encoder: ResponseEncoder;
   /** Limits the time for requests, and for sending. */
-  readonly turn: SharedTurn;
-  readonly sendTurn: SendTurn;
+  readonly scheduler: Scheduler;
+  readonly sendLoops: SendLoops;
   /** Knows all open streams. */
   readonly review: PermissionReview;
 }

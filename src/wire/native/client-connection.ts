@@ -11,6 +11,7 @@
 
 import type { Duplex } from 'node:stream';
 import { AscendingMap, type Bytes, type Clock, Status } from '../../base/index.ts';
+import { Scheduler } from '../../scheduler/index.ts';
 import { HeldBytes } from '../held-bytes.ts';
 import type { CallStatus, Message } from '../port.ts';
 import { type CallHost, type CallListener, ClientCall } from './client-call.ts';
@@ -32,7 +33,6 @@ import { headersFrame } from './response-headers.ts';
 import { NO_STATUS, responseStatus } from './response-status.ts';
 import { clientSettings, INITIAL_SETTINGS, settingsAfter, windowAdded } from './settings.ts';
 import { Transmitter } from './transmitter.ts';
-import { Turn } from './turn.ts';
 
 export interface ClientConnectionOptions {
   /** May still be connecting. Writes wait for that. */
@@ -92,7 +92,7 @@ export class ClientConnection implements FrameSink, CallHost {
     this.responseBytesMax = options.responseBytesMax;
     this.#nextId = options.firstStreamId ?? 1;
     const held = new HeldBytes().open(() => this.#fail('too much is waiting to be read'));
-    this.transmitter = new Transmitter(socket, new Turn(clock), held, (error) => this.#fail(String(error)));
+    this.transmitter = new Transmitter(socket, new Scheduler(clock), held, (error) => this.#fail(String(error)));
     this.#keepalive = new Keepalive(clock, {
       intervalMs: options.keepaliveIntervalMs,
       timeoutMs: options.keepaliveTimeoutMs,

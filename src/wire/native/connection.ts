@@ -13,10 +13,10 @@
 
 import type { Duplex } from 'node:stream';
 import { type Bytes, type Clock, Status, type Timer } from '../../base/index.ts';
+import type { Scheduler } from '../../scheduler/index.ts';
 import type { HeldBytes, Holder } from '../held-bytes.ts';
 import type { CallStatus, Method } from '../port.ts';
 import type { ServeHttp } from '../server.ts';
-import { readDirectly } from './direct-socket.ts';
 import {
   ConnectionError,
   dependsOn,
@@ -42,7 +42,6 @@ import { type Route, Stream } from './stream.ts';
 import type { CallStream, OpenStream, StreamHost } from './stream-host.ts';
 import { StreamTable } from './stream-table.ts';
 import { Transmitter } from './transmitter.ts';
-import type { Resumable, Turn } from './turn.ts';
 
 /** The other end, as far as it is known. */
 export interface Peer {
@@ -55,7 +54,9 @@ export interface Peer {
 /** What a connection gets from its server. */
 export interface ConnectionContext {
   readonly clock: Clock;
-  readonly turn: Turn;
+  /** Shared by all connections: one for frames and their handlers, one for socket writes. */
+  readonly reads: Scheduler;
+  readonly writes: Scheduler;
   readonly requestBytesMax: number;
   readonly streamsMax: number;
   readonly keepaliveIntervalMs: number;
@@ -75,7 +76,7 @@ const PING_PAYLOAD: Buffer = Buffer.from('watchful');
 const FAREWELL_PAYLOAD: Buffer = Buffer.from('farewell');
 const EMPTY: Buffer = Buffer.alloc(0);
 
-export class Connection implements FrameSink, StreamHost, Resumable {
+export class Connection implements FrameSink, StreamHost {
   readonly transmitter: Transmitter;
   readonly peer: string;
   readonly commonName: string | undefined;
@@ -110,8 +111,7 @@ export class Connection implements FrameSink, StreamHost, Resumable {
   #state: 'open' | 'leaving' | 'draining' | 'over' = 'open';
   /** Ends 'leaving' if the client does not. */
   #farewell: Timer | undefined;
-  /** The rest of the last chunk, for the next turn. */
-  #rest: Buffer = EMPTY;
+  #hasRest = false;
 
   constructor(context: ConnectionContext, socket: Duplex, peer: Peer) {
     this.#context = context;
@@ -119,7 +119,7 @@ export class Connection implements FrameSink, StreamHost, Resumable {
     this.peer = peer.address;
     this.commonName = peer.commonName;
     this.#held = context.held.open(() => this.#fail(ErrorCode.enhanceYourCalm, 'too much is waiting to be read'));
-    this.transmitter = new Transmitter(socket, context.turn, this.#held, (error) => this.#failed(error));
+    this.transmitter = new Transmitter(socket, context.writes, this.#held, (error) => this.#failed(error));
     this.#pings = new PingPolicy(context.clientPingMinMs);
     this.#patience = context.clock.after(limits.HANDSHAKE_MS_MAX, () => socket.destroy());
     this.#keepalive = new Keepalive(context.clock, {
@@ -130,10 +130,10 @@ export class Connection implements FrameSink, StreamHost, Resumable {
     });
     this.transmitter.control(FrameType.settings, 0, 0, ownSettings(context.streamsMax));
     this.transmitter.windowUpdate(0, windowAdded(limits.CONNECTION_WINDOW_BYTES));
-    readDirectly(socket, (chunk) => this.#feed(chunk));
+    socket.on('data', (chunk: Buffer) => this.#feed(chunk));
     // Else the socket would close itself when the client ends, and a thousand of them would do so in one turn.
     socket.allowHalfOpen = true;
-    socket.on('end', () => context.turn.inTime(() => socket.destroy()));
+    socket.on('end', () => context.reads.run(() => socket.destroy()));
     socket.on('close', () => this.#closed());
     socket.resume();
   }
@@ -172,7 +172,11 @@ export class Connection implements FrameSink, StreamHost, Resumable {
   // ---- Receiving ----
 
   get isHeld(): boolean {
-    return this.#state === 'over' || this.#held.isClosed || !this.#context.turn.hasTime();
+    if (this.#state === 'over' || this.#held.isClosed) return true;
+    // A connection that has waited gets at least one frame parsed, however slow the machine is.
+    const hasWaited = this.#hasRest;
+    this.#hasRest = false;
+    return !hasWaited && !this.#context.reads.hasTime();
   }
 
   #feed(chunk: Buffer): void {
@@ -193,18 +197,14 @@ export class Connection implements FrameSink, StreamHost, Resumable {
     }
   }
 
-  /** The turn is over: keeps the rest of a chunk for the next one. */
+  /** The time slice is over. The socket is not read until the rest of this chunk was parsed. */
   #keepRest(rest: Buffer): void {
-    this.#rest = rest;
+    this.#hasRest = true;
     this.#socket.pause();
-    this.#context.turn.wait(this);
-  }
-
-  goOn(): void {
-    const rest = this.#rest;
-    this.#rest = EMPTY;
-    this.#feed(rest);
-    if (this.#rest.length === 0 && this.#state !== 'over') this.#socket.resume();
+    this.#context.reads.defer(() => {
+      this.#feed(rest);
+      if (!this.#hasRest && this.#state !== 'over') this.#socket.resume();
+    });
   }
 
   dataBegin(streamId: number, payloadBytes: number): void {
@@ -488,8 +488,8 @@ export class Connection implements FrameSink, StreamHost, Resumable {
     return bytes <= 0 || this.#keptBytes <= limits.RECEIVED_BYTES_MAX;
   }
 
-  wait(waiting: Resumable): void {
-    this.#context.turn.wait(waiting);
+  defer(task: () => void): void {
+    this.#context.reads.defer(task);
   }
 
   answer(stream: CallStream, method: Method, request: Bytes): void {
@@ -552,15 +552,15 @@ export class Connection implements FrameSink, StreamHost, Resumable {
     this.#keepalive.stop();
     this.transmitter.close();
     this.#held.close();
-    this.#cancelInTurns(this.#streams.clear().values());
+    this.#cancelInSlices(this.#streams.clear().values());
   }
 
   /** Thousands of calls may end at once, those of one client or of many. */
-  #cancelInTurns(streams: Iterator<OpenStream>): void {
-    const { turn } = this.#context;
+  #cancelInSlices(streams: Iterator<OpenStream>): void {
+    const { reads } = this.#context;
     for (let next = streams.next(); next.done !== true; next = streams.next()) {
       next.value.cancel();
-      if (!turn.hasTime()) return turn.wait({ goOn: () => this.#cancelInTurns(streams) });
+      if (!reads.hasTime()) return reads.defer(() => this.#cancelInSlices(streams));
     }
     return undefined;
   }

@@ -62,15 +62,6 @@ export const TURN_BYTES_MAX = 16_384;
 /** What a connection writes in its turn. */
 export const FLUSH_BYTES_MAX: number = 1024 * 1024;
 
-/** How long the handlers of all connections may work before the event loop turns. */
-export const TURN_MS_MAX = 5;
-
-/**
- * How long the output of connections is written at the end of a turn. Each write is a system call: an event for ten
- * thousand clients takes a tenth of a second.
- */
-export const WRITING_MS_MAX = 2;
-
 /**
  * PRIORITY and unknown frames, DATA without content, and PINGs that do not follow data from the server. Beyond: cut
  * off.
@@ -94,11 +85,6 @@ export const HANDSHAKE_MS_MAX = 10_000;
 
 /** The time that a client has to hear that the server is leaving. Calls that it makes until then are served. */
 export const FAREWELL_MS_MAX = 1000;
-
-/**
- * How long connections are told in one turn that the server is leaving. To end their calls takes several times as long.
- */
-export const LEAVING_MS_MAX = 1;
 
 /** The time that a client has to read GOAWAY before its connection is closed. */
 export const GOODBYE_MS_MAX = 1000;

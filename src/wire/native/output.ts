@@ -14,7 +14,6 @@
 import type { Duplex } from 'node:stream';
 import type { Bytes } from '../../base/index.ts';
 import { returnChunks } from '../../codec/index.ts';
-import { writeDirectly, writePiecesDirectly } from './direct-socket.ts';
 
 /** Parts of this size and larger are not copied. */
 export const PIECE_BYTES_MIN = 8192;
@@ -90,31 +89,6 @@ export class Output {
   /** The last part of a message in these chunks has been added: they go back to the pool when it is written. */
   returnWhenWritten(chunks: readonly Bytes[]): void {
     this.#chunks.push(...chunks);
-  }
-
-  /** Writes as much as the system takes at once, past the socket's stream. writeTo() takes the rest. */
-  writeAtOnce(socket: Duplex): void {
-    if (this.#pieces.length === 0 && this.#from === 0) {
-      this.#from = writeDirectly(socket, this.#slab, this.#at);
-      this.#bytes -= this.#from;
-    } else {
-      this.#closePiece();
-      this.#drop(writePiecesDirectly(socket, this.#pieces));
-    }
-    if (this.#bytes > 0) return;
-    reuse(this.#slabs, this.#chunks);
-    this.#clear();
-  }
-
-  /** Removes so many bytes from the beginning of the pieces. */
-  #drop(bytes: number): void {
-    this.#bytes -= bytes;
-    if (this.#bytes === 0) return;
-    const pieces = this.#pieces;
-    let count = 0;
-    let left = bytes;
-    while (left >= (pieces[count] as Bytes).length) left -= (pieces[count++] as Bytes).length;
-    pieces.splice(0, count + 1, (pieces[count] as Bytes).subarray(left));
   }
 
   /**

@@ -11,6 +11,7 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { Bytes } from '../../base/index.ts';
+import { Scheduler, Slices } from '../../scheduler/index.ts';
 import { commonNameOf } from '../../tls/index.ts';
 import { callStatusOf, INTERNAL } from '../call-status.ts';
 import { Connections } from '../connections.ts';
@@ -18,10 +19,8 @@ import { HeldBytes } from '../held-bytes.ts';
 import type { CallStatus, DuplexHandler, Message, Method } from '../port.ts';
 import type { GrpcServer, GrpcServerOptions } from '../server.ts';
 import { Connection, type ConnectionContext, type Peer } from './connection.ts';
-import { LEAVING_MS_MAX } from './limits.ts';
 import type { Route } from './stream.ts';
 import type { CallStream } from './stream-host.ts';
-import { Turn } from './turn.ts';
 
 export class NativeServer implements GrpcServer {
   readonly #onError: GrpcServerOptions['onError'];
@@ -34,7 +33,8 @@ export class NativeServer implements GrpcServer {
     this.#onError = options.onError;
     this.#context = {
       clock: options.clock,
-      turn: new Turn(options.clock),
+      reads: new Scheduler(options.clock),
+      writes: new Scheduler(options.clock),
       requestBytesMax: options.requestBytesMax,
       streamsMax: options.streamsMax,
       keepaliveIntervalMs: options.keepaliveIntervalMs,
@@ -53,7 +53,7 @@ export class NativeServer implements GrpcServer {
   }
 
   accept(socket: Duplex): void {
-    if (this.#connections.add(socket)) this.#context.turn.inTime(() => this.#serve(socket));
+    if (this.#connections.add(socket)) this.#context.reads.run(() => this.#serve(socket));
   }
 
   #serve(socket: Duplex): void {
@@ -71,15 +71,11 @@ export class NativeServer implements GrpcServer {
     await this.#connections.close(graceMs, () => void this.#each((connection) => connection.breakOff()));
   }
 
-  /** Lets others have their turn in between. */
   async #each(visit: (connection: Connection) => void): Promise<void> {
-    const { clock } = this.#context;
-    let begun = clock.now();
+    const slices = new Slices(this.#context.clock);
     for (const connection of this.#serving) {
       visit(connection);
-      if (clock.now() < begun + LEAVING_MS_MAX) continue;
-      await new Promise<void>((resolve) => void clock.after(0, resolve));
-      begun = clock.now();
+      if (slices.isOver) await slices.next();
     }
   }
 

@@ -3,7 +3,6 @@
 import type { Bytes, Clock } from '../../base/index.ts';
 import type { CallContext, CallStatus, DuplexStream, Message, Method } from '../port.ts';
 import type { Transmitter } from './transmitter.ts';
-import type { Resumable } from './turn.ts';
 
 /** A stream as its connection sees it. */
 export interface OpenStream {
@@ -52,8 +51,8 @@ export interface StreamHost {
    * limit.
    */
   keep(bytes: number): boolean;
-  /** Lets it go on when its turn comes, after everything that has arrived already. */
-  wait(waiting: Resumable): void;
+  /** Runs the task after all frames that have arrived already. */
+  defer(task: () => void): void;
   /** The request of a call with one request has arrived. */
   answer(stream: CallStream, method: Method, request: Bytes): void;
   /** Calls a handler's listener. If it throws, the call ends. */

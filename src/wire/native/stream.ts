@@ -27,7 +27,6 @@ import { RESPONSE_HEADERS, trailers, trailersOnly } from './response-headers.ts'
 import { PREFIX_BYTES, SendQueue } from './send-queue.ts';
 import type { CallStream, StreamHost } from './stream-host.ts';
 import type { Sender } from './transmitter.ts';
-import type { Resumable } from './turn.ts';
 
 /** A method, and the observer that counts its calls. */
 export interface Route {
@@ -49,7 +48,7 @@ const TOO_MUCH: CallStatus = {
   message: 'grpc: too much is being received on this connection',
 };
 
-export class Stream implements CallStream, Sender, Resumable {
+export class Stream implements CallStream, Sender {
   readonly id: number;
   readonly startedAt: number;
   readonly #host: StreamHost;
@@ -189,13 +188,13 @@ export class Stream implements CallStream, Sender, Resumable {
   /** The client sends nothing more. */
   halfClose(): void {
     this.#input = 'halfClosing';
-    if (this.#route.method.kind !== 'duplex') return this.goOn();
+    if (this.#route.method.kind !== 'duplex') return this.#deliverHalfClose();
     // Node's client ends a stream that it cancels and resets it one turn later. That is not a half-close.
-    this.#host.clock.after(HALF_CLOSE_MS, () => this.#host.wait(this));
+    this.#host.clock.after(HALF_CLOSE_MS, () => this.#host.defer(() => this.#deliverHalfClose()));
     return undefined;
   }
 
-  goOn(): void {
+  #deliverHalfClose(): void {
     if (this.#input === 'halfClosing' && !this.#mustWait()) this.#halfClosed();
   }
 

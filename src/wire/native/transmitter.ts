@@ -12,6 +12,7 @@
  */
 
 import type { Duplex } from 'node:stream';
+import type { Scheduler } from '../../scheduler/index.ts';
 import type { Holder } from '../held-bytes.ts';
 import type { Message } from '../port.ts';
 import {
@@ -29,7 +30,6 @@ import { CONTROL_BYTES_MAX, FLUSH_BYTES_MAX, OUTPUT_BYTES_MAX, TURN_BYTES_MAX } 
 import { Output, PIECE_BYTES_MIN } from './output.ts';
 import { continued, withoutTable } from './response-headers.ts';
 import { PREFIX_BYTES } from './send-queue.ts';
-import type { Flushing, Turn } from './turn.ts';
 
 /** A stream that has something to send. */
 export interface Sender {
@@ -44,10 +44,10 @@ const NO_STREAM = 0;
 
 const EMPTY: Buffer = Buffer.alloc(0);
 
-export class Transmitter implements Flushing {
+export class Transmitter {
   readonly output: Output = new Output();
   readonly #socket: Duplex;
-  readonly #turn: Turn;
+  readonly #writes: Scheduler;
   readonly #held: Holder;
   /** Called with the reason when nothing more can be sent. */
   readonly #onFailure: (error: unknown) => void;
@@ -66,15 +66,15 @@ export class Transmitter implements Flushing {
   /** Whether header blocks must say that they use no table: the next one does. */
   #tableSize: 'default' | 'due' | 'told' = 'default';
   #isWriting = false;
-  #writes = 0;
+  #writeCount = 0;
   #isScheduled = false;
   #isClosed = false;
   #controlBytes = 0;
   #onFlushed: (() => void) | undefined;
 
-  constructor(socket: Duplex, turn: Turn, held: Holder, onFailure: (error: unknown) => void) {
+  constructor(socket: Duplex, writes: Scheduler, held: Holder, onFailure: (error: unknown) => void) {
     this.#socket = socket;
-    this.#turn = turn;
+    this.#writes = writes;
     this.#held = held;
     this.#onFailure = onFailure;
   }
@@ -249,7 +249,7 @@ export class Transmitter implements Flushing {
   schedule(): void {
     if (this.#isScheduled || this.#isClosed) return;
     this.#isScheduled = true;
-    this.#turn.flushAtEnd(this);
+    this.#writes.soon(() => this.flush(), process.nextTick);
   }
 
   flush(): void {
@@ -311,17 +311,10 @@ export class Transmitter implements Flushing {
     }
     this.#controlBytes = 0;
     this.#openStream = NO_STREAM;
-    const { bytes } = this.output;
-    this.output.writeAtOnce(this.#socket);
-    if (this.output.bytes > 0) this.#writeToStream();
-    return bytes;
-  }
-
-  #writeToStream(): void {
     this.#isWriting = true;
-    const number = ++this.#writes;
+    const number = ++this.#writeCount;
     const bytes = this.output.writeTo(this.#socket, () => {
-      if (number !== this.#writes || !this.#isWriting) return;
+      if (number !== this.#writeCount || !this.#isWriting) return;
       this.#isWriting = false;
       this.#held.add(-bytes);
       if (this.output.bytes > 0 || this.#hasMore() || this.#onFlushed !== undefined) this.schedule();
@@ -329,5 +322,6 @@ export class Transmitter implements Flushing {
     // The system mostly takes everything at once, and the callback comes later.
     if (this.#socket.writableLength === 0) this.#isWriting = false;
     else this.#held.add(bytes);
+    return bytes;
   }
 }

@@ -288,10 +288,10 @@ test('many requests at once are handled in turns and in order, before the half-c
   }
   const talk = new Conversation({ clock, member: new WorkingMember() });
   for (let id = 1; id <= 11; id++) talk.create({ key: 'a', watch_id: id });
-  // Two of them took a millisecond. The third waits, and the others have not been read.
-  expect(clock.workedMs).toBe(1);
+  // Four of them fill the slice. The fifth waits, and the others have not been read.
+  expect(clock.workedMs).toBe(2);
   expect(talk.stream.paused).toBe(true);
-  expect(talk.stream.inbox).toHaveLength(8);
+  expect(talk.stream.inbox).toHaveLength(6);
   // As many turns as it takes.
   clock.advance(0);
   expect(clock.workedMs).toBe(5.5);
@@ -518,12 +518,12 @@ test.each(['an answer to a request', 'a response'])(
 );
 
 test('a cancellation at the end of a turn is handled in the next one, and nothing is sent before', async () => {
-  /** Each look at it takes 0.75 ms. */
+  /** Each reading takes 1.5 ms. */
   class SlowClock extends SimulatedClock {
     #looks = 0;
 
     override now(): number {
-      return super.now() + 0.75 * this.#looks++;
+      return super.now() + 1.5 * this.#looks++;
     }
   }
   const talk = new Conversation({ clock: new SlowClock() });

@@ -5,8 +5,8 @@
 
 import { expect, test } from 'vitest';
 import type { AuthRequest } from '../../../src/auth/index.ts';
-import { SharedTurn } from '../../../src/rpc/shared-turn.ts';
 import { PermissionReview } from '../../../src/rpc/watch/permission-review.ts';
+import { Scheduler } from '../../../src/scheduler/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { people, tokenOf } from '../../support/test-auth.ts';
@@ -88,7 +88,7 @@ test('very many streams check their watchers in turns, also when permissions cha
   const clock = new SimulatedClock();
   let now = 0;
   clock.now = () => (now += 0.01);
-  const review = new PermissionReview(new SharedTurn(clock));
+  const review = new PermissionReview(new Scheduler(clock));
   const seen: number[] = Array.from({ length: 1000 }, () => 0);
   for (const at of seen.keys()) review.streams.add({ review: () => (seen[at] = review.changes) });
   const visited = (): number => seen.filter((changes) => changes === review.changes).length;

@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
+import { SLICE_MS } from '../../../src/base/index.ts';
 import { NativeServer } from '../../../src/wire/index.ts';
 import { ErrorCode } from '../../../src/wire/native/frame.ts';
 import * as limits from '../../../src/wire/native/limits.ts';
@@ -70,7 +71,7 @@ test('calls that end together because their client is gone, a few in each turn',
   // A turn has time for two looks at the clock.
   const now = clock.now();
   let looks = 0;
-  clock.now = () => now + (limits.TURN_MS_MAX / 2) * looks++;
+  clock.now = () => now + (SLICE_MS / 2) * looks++;
   raw.socket.destroy();
   await over.promise;
   expect(Math.max(...ended.values())).toBeLessThan(MANY / 10);
@@ -94,7 +95,7 @@ test('connections that begin or end together, a few in each turn', async () => {
   });
   // A turn has time for two looks at the clock.
   let looks = 0;
-  clock.now = () => (limits.TURN_MS_MAX / 2) * looks++;
+  clock.now = () => (SLICE_MS / 2) * looks++;
   const running = await fixture.serve({ [OTHER]: waiting }, { clock });
   const clients = await Promise.all(Array.from({ length: CLIENTS }, () => dial(running)));
   for (const client of clients) client.send(headersOf(1, OTHER));

@@ -8,6 +8,7 @@
  */
 
 import { type Bytes, type Clock, Status } from '../../../base/index.ts';
+import { Scheduler } from '../../../scheduler/index.ts';
 import {
   CallError,
   type CallObserver,
@@ -22,7 +23,6 @@ import {
   STOPPED,
   timeoutMsOf,
 } from '../../../wire/index.ts';
-import { SharedTurn } from '../../shared-turn.ts';
 import { GatewayCall } from './gateway-call.ts';
 import { errorBody } from './http-status.ts';
 import { requestOf } from './json-request.ts';
@@ -47,12 +47,12 @@ const GOES_ON: ReadonlySet<string> = new Set(['/etcdserverpb.Watch/Watch']);
 /** The handlers by path. */
 export function gatewayExchanges(options: GatewayOptions): ReadonlyMap<string, ExchangeHandler> {
   const shapes = new Shapes();
-  const turn = new SharedTurn(options.clock);
+  const scheduler = new Scheduler(options.clock);
   const handlers = new Map<string, ExchangeHandler>();
   for (const [path, name] of GATEWAY_PATHS) {
     const method = options.methods.get(name);
     if (method === undefined) continue;
-    const route = new Route(options, turn, name, method, shapes.method(name));
+    const route = new Route(options, scheduler, name, method, shapes.method(name));
     handlers.set(path, (exchange) => void route.serve(exchange));
   }
   return handlers;
@@ -61,15 +61,15 @@ export function gatewayExchanges(options: GatewayOptions): ReadonlyMap<string, E
 class Route {
   readonly #options: GatewayOptions;
   /** Reading a long request takes a millisecond, and a hundred may come together. */
-  readonly #turn: SharedTurn;
+  readonly #scheduler: Scheduler;
   readonly #name: string;
   readonly #method: Method;
   readonly #shape: MethodShape;
   readonly #observer: MethodObserver;
 
-  constructor(options: GatewayOptions, turn: SharedTurn, name: string, method: Method, shape: MethodShape) {
+  constructor(options: GatewayOptions, scheduler: Scheduler, name: string, method: Method, shape: MethodShape) {
     this.#options = options;
-    this.#turn = turn;
+    this.#scheduler = scheduler;
     this.#name = name;
     this.#method = method;
     this.#shape = shape;
@@ -142,9 +142,9 @@ class Route {
   }
 
   #message(text: string): Bytes | Promise<Bytes> {
-    if (this.#turn.hasTime()) return this.#encoded(text);
+    if (this.#scheduler.isFree()) return this.#encoded(text);
     return new Promise((resolve, reject) => {
-      this.#turn.wait(() => {
+      this.#scheduler.defer(() => {
         try {
           resolve(this.#encoded(text));
         } catch (error) {

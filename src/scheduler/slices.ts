@@ -1,0 +1,48 @@
+/** Time slices for one long async task. */
+
+import { type Clock, SLICE_MS } from '../base/index.ts';
+
+/** Resolves after `delayMs`. */
+export function pause(clock: Clock, delayMs: number): Promise<void> {
+  return new Promise((resolve) => void clock.after(delayMs, resolve));
+}
+
+/** Yields to the event loop: resolves after pending I/O was handled. */
+export function nextTick(clock: Clock): Promise<void> {
+  return pause(clock, 0);
+}
+
+/**
+ * Divides a long task into time slices, between which other work runs:
+ *
+ *     const slices = new Slices(clock);
+ *     for (const item of items) {
+ *       visit(item);
+ *       if (slices.isOver) await slices.next();
+ *     }
+ */
+export class Slices {
+  readonly #clock: Clock;
+  readonly #pauseFactor: number;
+  #begun: number;
+
+  /** A background task sleeps `pauseFactor` milliseconds for each millisecond of work. */
+  constructor(clock: Clock, pauseFactor = 0) {
+    this.#clock = clock;
+    this.#pauseFactor = pauseFactor;
+    this.#begun = clock.now();
+  }
+
+  /** Whether the slice has used up its time. */
+  get isOver(): boolean {
+    return this.#clock.now() >= this.#begun + SLICE_MS;
+  }
+
+  /** If the slice is over, yields to the event loop and begins the next one. */
+  async next(): Promise<void> {
+    if (!this.isOver) return;
+    const pauseMs = this.#pauseFactor * (this.#clock.now() - this.#begun);
+    await pause(this.#clock, pauseMs);
+    this.#begun = this.#clock.now();
+  }
+}
