@@ -1,15 +1,26 @@
+/**
+ * The tiers of the tests (docs/testing.md):
+ *
+ *     npm test             unit, quick             needs only Node
+ *     npm run test:slow    slow, etcd-3.7          real processes, other programs, a browser
+ */
+
 import { defineConfig } from 'vitest/config';
+import { NEWEST_ETCD } from './test/support/etcd-builds.ts';
 
 /**
- * Tests that start no server. Their files share a process and the modules that it has loaded, which saves a third of
- * their time. So each must undo what it changes for all, such as spies and variables.
+ * Tests that start no server. Their files share a process and its modules, which saves a third of their time. So each
+ * must undo what it changes globally, such as spies and variables.
  */
-const WITHOUT_SERVERS =
-  'test/{auth,base,codec,lease,machine,mvcc,node,peer,raft,rpc,storage,tls,tree,watch}/**/!(kill).test.ts';
+const UNIT =
+  'test/{auth,base,codec,config,lease,machine,mvcc,node,peer,raft,rpc,scheduler,storage,tls,tree,watch}/**/!(kill).test.ts';
+/** The rules of style, the simulation, and a short run of a real cluster. */
+const QUICK = ['test/{tidy,sim,ops}/**/*.test.ts', 'test/e2e/cluster.test.ts'];
+const SETUP = ['test/support/orphaned.ts', 'test/support/left-behind.ts', 'test/support/secret-scan.ts'];
 
 export default defineConfig({
   test: {
-    // They are for what never comes, so they have room for a machine with a tenth of the usual speed.
+    // These limits catch what never ends, so they allow for a machine with a tenth of the usual speed.
     testTimeout: 180_000,
     hookTimeout: 180_000,
     expect: { poll: { timeout: 120_000 } },
@@ -19,14 +30,19 @@ export default defineConfig({
     // Generated JavaScript is large, and Node loads it faster without Vite.
     server: { deps: { external: [/\/src\/gen\//] } },
     projects: [
-      { extends: true, test: { name: 'shared', include: [WITHOUT_SERVERS], isolate: false } },
+      { extends: true, test: { name: 'unit', include: [UNIT], isolate: false } },
+      { extends: true, test: { name: 'quick', include: QUICK, setupFiles: SETUP } },
+      {
+        extends: true,
+        test: { name: 'slow', include: ['test/**/*.test.ts'], exclude: [UNIT, ...QUICK], setupFiles: SETUP },
+      },
       {
         extends: true,
         test: {
-          name: 'alone',
-          include: ['test/**/*.test.ts'],
-          exclude: [WITHOUT_SERVERS],
-          setupFiles: ['test/support/orphaned.ts', 'test/support/left-behind.ts', 'test/support/secret-scan.ts'],
+          name: 'etcd-3.7',
+          include: ['test/compat/*.test.ts'],
+          env: { WATCHRAFT_ETCD_VERSION: NEWEST_ETCD },
+          setupFiles: ['test/support/etcd-version.ts', ...SETUP],
         },
       },
     ],

@@ -2,7 +2,7 @@
  * Every place where watchraft may answer otherwise than etcd. docs/compatibility.md lists those of the newest etcd for
  * users.
  *
- * The reference is the etcd of the PATH: Debian's 3.4 in CI, a newer one by hand (docs/testing.md). Some differences
+ * The references are Debian's etcd 3.4 and etcd 3.7 (vitest.config.ts). Some differences
  * are those of old versions only.
  *
  * - FORGIVEN: a method whose answer, or a field of it, is not compared.

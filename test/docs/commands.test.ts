@@ -9,7 +9,7 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { hasTools } from '../support/tools.ts';
+import { hasNamespaces, hasTools, NAMESPACES } from '../support/tools.ts';
 
 const TOP = resolve(import.meta.dirname, '../..');
 const MINUTES_MAX = 3;
@@ -32,10 +32,6 @@ const pages = readdirSync(join(TOP, 'docs'))
   .map(pageOf)
   .filter(({ script }) => script !== '');
 
-/** Gives a program a network and a process table of its own. Not every system allows that. */
-const ALONE = ['--net', '--pid', '--fork', '--kill-child', '--mount-proc', '--map-root-user'];
-const canBeAlone = spawnSync('unshare', [...ALONE, 'true']).status === 0;
-
 function run({ script }: Page): { code: number | null; output: string; lines: readonly string[] } {
   const directory = mkdtempSync(join(tmpdir(), 'watchraft-docs-'));
   try {
@@ -43,7 +39,7 @@ function run({ script }: Page): { code: number | null; output: string; lines: re
     writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${join(TOP, 'dist/cli/main.js')}' "$@"\n`);
     chmodSync(program, 0o755);
     const whole = `ip link set lo up\nset -eo pipefail\n${script}`;
-    const { status, stdout, stderr } = spawnSync('unshare', [...ALONE, 'bash', '-c', whole], {
+    const { status, stdout, stderr } = spawnSync('unshare', [...NAMESPACES, 'bash', '-c', whole], {
       cwd: directory,
       encoding: 'utf8',
       env: { HOME: directory, PATH: `${directory}:${process.env['PATH'] ?? ''}` },
@@ -55,10 +51,10 @@ function run({ script }: Page): { code: number | null; output: string; lines: re
   }
 }
 
-describe.skipIf(!hasTools('etcdctl', 'unshare', 'ip'))('the commands of the manual', () => {
+describe.skipIf(!hasTools('etcdctl', 'ip') || !hasNamespaces())('the commands of the manual', () => {
   test('are there', () => expect(pages.length).toBeGreaterThan(0));
 
-  test.each(canBeAlone ? pages : [])(
+  test.each(pages)(
     '$name',
     (page) => {
       const { code, output, lines } = run(page);

@@ -13,6 +13,7 @@ import { runProgram } from '../support/run-program.ts';
 import { hasEtcd, watchraft } from '../support/servers.ts';
 import { SmallFileSystem } from '../support/small-file-system.ts';
 import { makeTemporaryDirectory } from '../support/temporary-directory.ts';
+import { hasMounts } from '../support/tools.ts';
 
 const PORT = takePorts();
 const MiB = 1024 * 1024;
@@ -40,9 +41,8 @@ async function putUntilRefused(client: Client, from: number): Promise<number> {
   return expect.unreachable('the disk was never full');
 }
 
-test('writes are rejected while the disk is full, and accepted again afterwards', async () => {
+test.skipIf(!hasMounts())('writes are rejected while the disk is full, and accepted again afterwards', async () => {
   const files = await SmallFileSystem.mount(64 * MiB);
-  if (files === undefined) return;
   const wal = await makeTemporaryDirectory();
   const start = () => watchraft.start(PORT, join(files.path, 'data'), { flags: [`--wal-dir=${wal}`] });
   let server = await start();
@@ -69,35 +69,37 @@ test('writes are rejected while the disk is full, and accepted again afterwards'
   }
 });
 
-test('a snapshot is saved although there is no room for what LevelDB has in memory', async () => {
-  const files = hasEtcd() ? await SmallFileSystem.mount(64 * MiB) : undefined;
-  if (files === undefined) return;
-  const elsewhere = await makeTemporaryDirectory();
-  const data = join(files.path, 'data');
-  const server = await watchraft.start(PORT, data, { flags: [`--wal-dir=${elsewhere}/wal`] });
-  const client = connect({ endpoints: [server.endpoint] });
-  const saved = join(elsewhere, 'saved.db');
-  const save = async (): Promise<string> => {
-    const env = { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: server.endpoint };
-    const { code, stderr } = await runProgram('etcdctl', ['snapshot', 'save', saved], { env });
-    expect(code, stderr).toBe(0);
-    const [program, ...entry] = commandOf(undefined);
-    const { stdout } = await runProgram(program, [...entry, 'snapshot', 'status', saved, '-w', 'json']);
-    return stdout;
-  };
-  try {
-    for (let i = 0; i < 30; i++) await client.put(`key-${i}`, noise());
-    await files.leaveFree(MiB / 4);
-    expect(JSON.parse(await save())).toMatchObject({ totalKey: 30 });
-    expect(JSON.parse(await save())).toMatchObject({ totalKey: 30 });
-    expect(existsSync(join(data, 'member', 'db', 'reading'))).toBe(false);
-    // LevelDB has not failed.
-    await client.put('after', 'it');
-    expect(JSON.parse(await save())).toMatchObject({ totalKey: 31 });
-  } finally {
-    client.close();
-    await server.kill('SIGKILL');
-    await files.unmount();
-    rmSync(elsewhere, { recursive: true, force: true });
-  }
-});
+test.skipIf(!hasMounts() || !hasEtcd())(
+  'a snapshot is saved although there is no room for what LevelDB has in memory',
+  async () => {
+    const files = await SmallFileSystem.mount(64 * MiB);
+    const elsewhere = await makeTemporaryDirectory();
+    const data = join(files.path, 'data');
+    const server = await watchraft.start(PORT, data, { flags: [`--wal-dir=${elsewhere}/wal`] });
+    const client = connect({ endpoints: [server.endpoint] });
+    const saved = join(elsewhere, 'saved.db');
+    const save = async (): Promise<string> => {
+      const env = { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: server.endpoint };
+      const { code, stderr } = await runProgram('etcdctl', ['snapshot', 'save', saved], { env });
+      expect(code, stderr).toBe(0);
+      const [program, ...entry] = commandOf(undefined);
+      const { stdout } = await runProgram(program, [...entry, 'snapshot', 'status', saved, '-w', 'json']);
+      return stdout;
+    };
+    try {
+      for (let i = 0; i < 30; i++) await client.put(`key-${i}`, noise());
+      await files.leaveFree(MiB / 4);
+      expect(JSON.parse(await save())).toMatchObject({ totalKey: 30 });
+      expect(JSON.parse(await save())).toMatchObject({ totalKey: 30 });
+      expect(existsSync(join(data, 'member', 'db', 'reading'))).toBe(false);
+      // LevelDB has not failed.
+      await client.put('after', 'it');
+      expect(JSON.parse(await save())).toMatchObject({ totalKey: 31 });
+    } finally {
+      client.close();
+      await server.kill('SIGKILL');
+      await files.unmount();
+      rmSync(elsewhere, { recursive: true, force: true });
+    }
+  },
+);

@@ -8,6 +8,7 @@ import { BATCH_INTERVAL_MS, DISK_FULL_RETRY_MS, LevelDatabase, RecordBackend } f
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { SmallFileSystem } from '../support/small-file-system.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
+import { hasMounts } from '../support/tools.ts';
 
 const MiB = 1024 * 1024;
 const VALUE_BYTES = 4000;
@@ -34,12 +35,11 @@ function valueOf(main: number): Uint8Array {
 const isSame = (value: Bytes | undefined, main: number): boolean =>
   value !== undefined && equalBytes(value, valueOf(main));
 
-test.each([
+test.skipIf(!hasMounts()).each([
   ['with no room for a record of the log', 1.5 * MiB],
   ['with room for a log, and none for what is written out of it', 12 * MiB],
 ])('%s: all can be read all the while, nothing is lost, and it goes on by itself', async (_, freeBytes) => {
   const files = await SmallFileSystem.mount(64 * MiB);
-  if (files === undefined) return;
   const path = `${files.path}/db`;
   const clock = new SimulatedClock();
   const random = new SeededPrng(20_260_111);

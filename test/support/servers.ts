@@ -1,6 +1,5 @@
 /**
- * Servers for tests, each a real process with an empty data directory: Debian's etcd (package etcd-server) as the
- * reference and this project's node.
+ * Servers for tests, each a real process with an empty data directory: etcd as the reference, and watchraft.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -43,7 +42,7 @@ function clusterFlags(clientPort: number, { flags = [] }: TargetOptions): readon
   ];
 }
 
-/** Debian's etcd 3.4. */
+/** The etcd of the PATH. */
 export const etcd: Target = {
   name: 'etcd',
   start(clientPort, dataDir, options = {}) {
@@ -70,9 +69,9 @@ export const watchraft: Target = {
   },
 };
 
-/** Whether Debian's etcd-server and etcd-client are there. */
+/** Whether etcd and etcdctl are there: Debian's, or those that etcd-version.ts builds. */
 export function hasEtcd(): boolean {
-  return hasTools('etcd', 'etcdctl');
+  return process.env['WATCHRAFT_ETCD_VERSION'] === undefined ? hasTools('etcd', 'etcdctl') : hasTools('go');
 }
 
 /** The minor version of the etcd that is there: 4 is Debian's 3.4. */

@@ -1,4 +1,4 @@
-/** A file system with little room, for tests that run it full. Mounting one takes root's rights. */
+/** A small file system, for tests that fill it. Mounting one needs root: see `hasMounts`. */
 
 import { spawnSync } from 'node:child_process';
 import { truncate, writeFile } from 'node:fs/promises';
@@ -14,14 +14,12 @@ export class SmallFileSystem {
     this.#sizeBytes = sizeBytes;
   }
 
-  /** Undefined, with a word about it, where it may not be mounted. */
-  static async mount(sizeBytes: number): Promise<SmallFileSystem | undefined> {
+  static async mount(sizeBytes: number): Promise<SmallFileSystem> {
     const path = await makeTemporaryDirectory();
     const { status, stderr } = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${sizeBytes}`, 'tmpfs', path]);
     if (status === 0) return new SmallFileSystem(path, sizeBytes);
-    console.warn(`left out, as no file system can be mounted: ${stderr?.toString().trim()}`);
     await removeDirectory(path);
-    return undefined;
+    throw new Error(`cannot mount a file system: ${stderr?.toString().trim()}`);
   }
 
   /** Leaves hardly more than this free, by a file that takes up the rest. */

@@ -1,9 +1,10 @@
 /**
- * Programs from outside that some tests compare with. Where they are not installed those tests are left out, so that
- * the tests pass on a machine that has only Node; in CI (the variable CI is set) a missing one is an error.
+ * Preconditions of tests: other programs, and privileges. A test whose precondition is missing is reported as skipped,
+ * so the tests pass on a machine that has only Node. In CI (the variable CI is set) it fails.
  */
 
 import { spawnSync } from 'node:child_process';
+import { tmpdir } from 'node:os';
 
 /** Another Python that comes first on the path does not see Debian's packages. */
 export const DEBIANS_PYTHON = '/usr/bin/python3';
@@ -26,10 +27,24 @@ export function hasGrpcio(): boolean {
   return isAllThere(spawnSync(DEBIANS_PYTHON, ['-c', 'import grpc']).status === 0 ? [] : ['python3-grpcio']);
 }
 
+/** The arguments of `unshare` that give a program a network and a process table of its own. */
+export const NAMESPACES = ['--net', '--pid', '--fork', '--kill-child', '--mount-proc', '--map-root-user'];
+
+/** Whether this user may create namespaces. Throws in CI if not. */
+export function hasNamespaces(): boolean {
+  return isAllThere(spawnSync('unshare', [...NAMESPACES, 'true']).status === 0 ? [] : ['namespaces']);
+}
+
+/** Whether this user may mount a file system. Throws in CI if not. */
+export function hasMounts(): boolean {
+  const { status } = spawnSync('unshare', ['--mount', 'mount', '-t', 'tmpfs', 'tmpfs', tmpdir()]);
+  return isAllThere(status === 0 ? [] : ['the permission to mount']);
+}
+
 function isAllThere(missing: readonly string[]): boolean {
   if (missing.length === 0) return true;
-  if (process.env['CI'] !== undefined) throw new Error(`CI needs these programs: ${missing.join(', ')}`);
-  console.warn(`left out for want of ${missing.join(', ')}: ${new Error('here').stack?.split('\n')[3]?.trim() ?? ''}`);
+  if (process.env['CI'] !== undefined) throw new Error(`CI needs: ${missing.join(', ')}`);
+  console.warn(`skipped without ${missing.join(', ')}: ${new Error('here').stack?.split('\n')[3]?.trim() ?? ''}`);
   return false;
 }
 
@@ -39,9 +54,9 @@ function isAllThere(missing: readonly string[]): boolean {
  */
 export function hasCompose(): boolean {
   if (process.env['WATCHRAFT_COMPOSE'] === undefined) return false;
-  for (const question of [['info'], ['compose', 'version']]) {
-    const { status, stderr } = spawnSync('docker', question, { encoding: 'utf8' });
-    if (status !== 0) throw new Error(`docker ${question.join(' ')} fails: ${stderr}`);
+  for (const args of [['info'], ['compose', 'version']]) {
+    const { status, stderr } = spawnSync('docker', args, { encoding: 'utf8' });
+    if (status !== 0) throw new Error(`docker ${args.join(' ')} fails: ${stderr}`);
   }
   return true;
 }
