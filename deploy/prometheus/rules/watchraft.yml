@@ -5,16 +5,23 @@ groups:
   - name: watchraft.cluster
     rules:
       - alert: MemberDown
-        expr: up{job="etcd"} == 0
+        # A pod that is Pending or deleted is no target and has no `up`. It shows as a member that the others know of.
+        expr: |
+          up{job="etcd"} == 0
+            or max by (job) (count by (job, instance) (etcd_network_known_peers > 0)) > count by (job) (up{job="etcd"})
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "Prometheus has had no answer from {{ $labels.instance }} for a minute. The others go on while they are more than half."
+          summary: "{{ or $labels.instance \"A member without a scrape target\" }} does not answer"
+          description: "Prometheus has had no answer from {{ or $labels.instance \"a member\" }} for a minute. The others go on while they are more than half."
           runbook: docs/alerts.md#memberdown
 
       - alert: QuorumLost
-        expr: sum by (job) (up{job="etcd"}) <= count by (job) (up{job="etcd"}) / 2
+        # The size of the cluster is the number of targets, or of the members that one of them knows. The last line is for no target at all.
+        expr: |
+          sum by (job) (up{job="etcd"}) <= count by (job) (up{job="etcd"}) / 2
+            or sum by (job) (up{job="etcd"}) <= max by (job) (count by (job, instance) (etcd_network_known_peers > 0)) / 2
+            or absent(up{job="etcd"}) * 0
         for: 30s
         labels: { severity: critical }
         annotations:

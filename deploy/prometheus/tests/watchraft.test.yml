@@ -50,9 +50,46 @@ tests:
     promql_expr_test:
       - { eval_time: 8m, expr: 'ALERTS{alertname="QuorumLost"}', exp_samples: [{ labels: 'ALERTS{alertname="QuorumLost", alertstate="firing", job="etcd", severity="critical"}', value: 1 }] }
 
+  - name: MemberDown and QuorumLost, when pods are Pending or deleted and so have no series
+    interval: 15s
+    input_series:
+      - { series: 'up{job="etcd", instance="n1"}', values: "1x60 stale" }
+      - { series: 'up{job="etcd", instance="n2"}', values: "1x40 stale" }
+      - { series: 'up{job="etcd", instance="n3"}', values: "1x20 stale" }
+      - { series: 'etcd_network_known_peers{job="etcd", instance="n1", Local="a", Remote="a"}', values: "1x60 stale" }
+      - { series: 'etcd_network_known_peers{job="etcd", instance="n1", Local="a", Remote="b"}', values: "1x60 stale" }
+      - { series: 'etcd_network_known_peers{job="etcd", instance="n1", Local="a", Remote="c"}', values: "1x60 stale" }
+      - { series: 'etcd_network_known_peers{job="etcd", instance="n1", Local="a", Remote="removed"}', values: "0x60 stale" }
+    promql_expr_test:
+      - { eval_time: 4m, expr: &down 'count by (alertname) (ALERTS{alertstate="firing", alertname=~"MemberDown|QuorumLost"})', exp_samples: [] }
+      - { eval_time: 9m, expr: *down, exp_samples: [{ labels: '{alertname="MemberDown"}', value: 1 }] }
+      - eval_time: 14m
+        expr: *down
+        exp_samples:
+          - { labels: '{alertname="MemberDown"}', value: 1 }
+          - { labels: '{alertname="QuorumLost"}', value: 1 }
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: MemberDown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd }
+            exp_annotations:
+              summary: A member without a scrape target does not answer
+              description: Prometheus has had no answer from a member for a minute. The others go on while they are more than half.
+              runbook: docs/alerts.md#memberdown
+      - eval_time: 2h
+        alertname: QuorumLost
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd }
+            exp_annotations:
+              summary: Only 0 members answer
+              description: "Half of the members or more are away: nothing can be written."
+              runbook: docs/alerts.md#quorumlost
+
   - name: NoLeader, on the member that sees none; not during an election
     interval: 15s
     input_series:
+      - &up1 { series: 'up{job="etcd", instance="n1"}', values: "1x1000" }
       - { series: 'etcd_server_has_leader{job="etcd", instance="n1"}', values: "1x4 0 1x40" }
       - { series: 'etcd_server_has_leader{job="etcd", instance="n2"}', values: "1x20 0x20" }
     promql_expr_test:
@@ -62,6 +99,7 @@ tests:
   - name: LeaderChangesOften, with one a minute; not with two in all, nor because a member that restarts counts from zero
     interval: 1m
     input_series:
+      - *up1
       - { series: 'etcd_server_leader_changes_seen_total{job="etcd", instance="n1"}', values: "1x10 2x10 3x10 4+1x30" }
       - { series: 'etcd_server_leader_changes_seen_total{job="etcd", instance="n2"}', values: "9x10 0x50" }
     promql_expr_test:
@@ -71,6 +109,10 @@ tests:
   - name: PeerDisconnected, when the link is down or never was up; not when the peer has left the cluster
     interval: 15s
     input_series:
+      - *up1
+      - { series: 'up{job="etcd", instance="n2"}', values: "1x60" }
+      - { series: 'up{job="etcd", instance="n3"}', values: "1x60" }
+      - { series: 'up{job="etcd", instance="n4"}', values: "1x60" }
       - { series: 'etcd_network_known_peers{job="etcd", instance="n1", Local="a", Remote="a"}', values: "1x60" }
       - { series: 'etcd_network_known_peers{job="etcd", instance="n1", Local="a", Remote="b"}', values: "1x60" }
       - { series: 'etcd_network_active_peers{job="etcd", instance="n1", Local="a", Remote="b"}', values: "1x20 0x40" }
@@ -85,6 +127,7 @@ tests:
   - name: PeerSlow, when one in ten takes 200 ms; not when one in a thousand does
     interval: 1m
     input_series:
+      - *up1
       - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd", instance="n1", To="b", le="0.1024"}', values: "0+900x40" }
       - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd", instance="n1", To="b", le="0.2048"}', values: "0+1000x40" }
       - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd", instance="n1", To="b", le="+Inf"}', values: "0+1000x40" }
@@ -97,6 +140,7 @@ tests:
   - name: ProposalsFailing, when it goes on; not for those of one election
     interval: 1m
     input_series:
+      - *up1
       - { series: 'etcd_server_proposals_failed_total{job="etcd", instance="n1"}', values: "0x5 4x55" }
       - { series: 'etcd_server_proposals_failed_total{job="etcd", instance="n2"}', values: "0x20 1+1x40" }
     promql_expr_test:
@@ -107,6 +151,7 @@ tests:
   - name: ApplyBehind, after five minutes; not for a burst
     interval: 1m
     input_series:
+      - *up1
       - { series: 'etcd_server_proposals_committed_total{job="etcd", instance="n1"}', values: "100000x40" }
       - { series: 'etcd_server_proposals_applied_total{job="etcd", instance="n1"}', values: "100000x10 90000x2 100000x28" }
       - { series: 'etcd_server_proposals_committed_total{job="etcd", instance="n2"}', values: "100000x40" }
@@ -118,6 +163,7 @@ tests:
   - name: CallsFailing, when one in ten fails; not for refusals that are the client's doing, nor without calls
     interval: 1m
     input_series:
+      - *up1
       - { series: 'grpc_server_handled_total{job="etcd", instance="n1", grpc_service="etcdserverpb.KV", grpc_method="Put", grpc_code="OK"}', values: "0+90x40" }
       - { series: 'grpc_server_handled_total{job="etcd", instance="n1", grpc_service="etcdserverpb.KV", grpc_method="Put", grpc_code="Unavailable"}', values: "0+10x40" }
       - { series: 'grpc_server_handled_total{job="etcd", instance="n1", grpc_service="etcdserverpb.KV", grpc_method="Txn", grpc_code="OK"}', values: "0+50x40" }
@@ -132,6 +178,7 @@ tests:
   - name: SlowWatchersStay, when they are there for ten minutes; not when they catch up in between
     interval: 1m
     input_series:
+      - *up1
       - { series: 'etcd_debugging_mvcc_slow_watcher_total{job="etcd", instance="n1"}', values: "7x8 0 7x8 0 7x8 0x20" }
       - { series: 'etcd_debugging_mvcc_slow_watcher_total{job="etcd", instance="n2"}', values: "0x25 1x20" }
     promql_expr_test:
@@ -141,6 +188,7 @@ tests:
   - name: PendingEventsGrow; not when they are many and get fewer, nor when they are few
     interval: 1m
     input_series:
+      - *up1
       - { series: 'etcd_debugging_mvcc_pending_events_total{job="etcd", instance="n1"}', values: "0+1000x60" }
       - { series: 'etcd_debugging_mvcc_pending_events_total{job="etcd", instance="n2"}', values: "90000-30x60" }
       - { series: 'etcd_debugging_mvcc_pending_events_total{job="etcd", instance="n3"}', values: "0+10x60" }
@@ -151,6 +199,7 @@ tests:
   - name: AlarmRaised, at once, and once however many members tell of it
     interval: 15s
     input_series:
+      - *up1
       - { series: 'etcd_debugging_server_alarms{job="etcd", instance="n1", server_id="a", alarm_type="NOSPACE"}', values: "_x8 1x20" }
       - { series: 'etcd_debugging_server_alarms{job="etcd", instance="n2", server_id="a", alarm_type="NOSPACE"}', values: "_x8 1x20" }
     promql_expr_test:
@@ -160,6 +209,7 @@ tests:
   - name: DiskFull, at once, as long as there is no room, with the path
     interval: 15s
     input_series:
+      - *up1
       - { series: 'watchraft_disk_full{job="etcd", instance="n1", part="store", path="/data"}', values: "0x8 1x20 0x20" }
       - { series: 'watchraft_disk_full{job="etcd", instance="n1", part="write-ahead log", path="/data/member/wal"}', values: "0x50" }
     promql_expr_test:
@@ -179,6 +229,7 @@ tests:
   - name: DiskFailed, until the member is restarted
     interval: 15s
     input_series:
+      - *up1
       - { series: 'watchraft_disk_failed{job="etcd", instance="n1", part="store", path="/data"}', values: "0x8 1x20 0x20" }
       - { series: 'watchraft_disk_full{job="etcd", instance="n1", part="store", path="/data"}', values: "0x50" }
     promql_expr_test:
@@ -189,6 +240,7 @@ tests:
   - name: DatabaseNearQuota; not below four fifths, nor without a quota
     interval: 1m
     input_series:
+      - *up1
       - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="n1"}', values: "85x30" }
       - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="n1"}', values: "100x30" }
       - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="n2"}', values: "75x30" }
@@ -202,6 +254,7 @@ tests:
   - name: MemoryNearQuota; not below four fifths, nor without a quota
     interval: 1m
     input_series:
+      - *up1
       - { series: 'watchraft_data_memory_bytes{job="etcd", instance="n1"}', values: "85x30" }
       - { series: 'watchraft_data_memory_quota_bytes{job="etcd", instance="n1"}', values: "100x30" }
       - { series: 'watchraft_data_memory_bytes{job="etcd", instance="n2"}', values: "75x30" }
@@ -215,6 +268,7 @@ tests:
   - name: MemoryNearQuota, when very long keys fill their part of Node's heap
     interval: 1m
     input_series:
+      - *up1
       - { series: 'watchraft_data_memory_bytes{job="etcd", instance="n1"}', values: "20x30" }
       - { series: 'watchraft_data_memory_quota_bytes{job="etcd", instance="n1"}', values: "100x30" }
       - { series: 'watchraft_data_heap_bytes{job="etcd", instance="n1"}', values: "18x30" }
@@ -230,6 +284,7 @@ tests:
   - name: FsyncSlow, when one in ten takes a second; not when all take 8 ms
     interval: 1m
     input_series:
+      - *up1
       - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd", instance="n1", le="0.008"}', values: "0+90x40" }
       - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd", instance="n1", le="0.512"}', values: "0+90x40" }
       - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd", instance="n1", le="1.024"}', values: "0+100x40" }
@@ -243,6 +298,7 @@ tests:
   - name: EventLoopHeld, when one turn in ten takes 200 ms; not when they take 5
     interval: 1m
     input_series:
+      - *up1
       - { series: 'watchraft_event_loop_delay_seconds_bucket{job="etcd", instance="n1", le="0.1"}', values: "0+90x40" }
       - { series: 'watchraft_event_loop_delay_seconds_bucket{job="etcd", instance="n1", le="0.2"}', values: "0+100x40" }
       - { series: 'watchraft_event_loop_delay_seconds_bucket{job="etcd", instance="n1", le="+Inf"}', values: "0+100x40" }
@@ -255,6 +311,7 @@ tests:
   - name: FileDescriptorsRunOut, of a member; other processes are not ours to tell of
     interval: 1m
     input_series:
+      - *up1
       - { series: 'process_open_fds{job="etcd", instance="n1"}', values: "900x30" }
       - { series: 'process_max_fds{job="etcd", instance="n1"}', values: "1000x30" }
       - { series: 'process_open_fds{job="etcd", instance="n2"}', values: "700x30" }
@@ -268,6 +325,7 @@ tests:
   - name: CertificateEndsSoon, a week before (after 1 h here); RevocationListEndsSoon, a day before (after 2 h)
     interval: 1m
     input_series:
+      - *up1
       - { series: 'watchraft_tls_file_end_timestamp_seconds{job="etcd", instance="n1", flag="cert-file", path="/a"}', values: "608400x160" }
       - { series: 'watchraft_tls_file_end_timestamp_seconds{job="etcd", instance="n1", flag="client-crl-file", path="/b"}', values: "93600x160" }
     promql_expr_test:
@@ -282,6 +340,7 @@ tests:
   - name: HeapNearLimit, when it stays so; garbage that is about to be thrown away is no trouble
     interval: 1m
     input_series:
+      - *up1
       - { series: 'nodejs_heap_size_used_bytes{job="etcd", instance="n1"}', values: "800x40" }
       - { series: 'nodejs_heap_size_limit_bytes{job="etcd", instance="n1"}', values: "1000x40" }
       - { series: 'nodejs_heap_size_used_bytes{job="etcd", instance="n2"}', values: "900 900 500 900 900 500 900 900 500 900 900 500x30" }
@@ -293,6 +352,7 @@ tests:
   - name: ReplicaBehind, when it stays so, and not NoLeader; neither while one starts
     interval: 15s
     input_series:
+      - *up1
       - { series: 'watchraft_replica_behind_seconds{job="replica", instance="r1"}', values: "0x4 5 20 35 0x40" }
       - { series: 'watchraft_replica_behind_seconds{job="replica", instance="r2"}', values: "0x8 15+15x40" }
       - { series: 'watchraft_replica_following{job="replica", instance="r2"}', values: "1x8 0x40" }
