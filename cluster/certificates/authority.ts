@@ -1,5 +1,5 @@
 /**
- * A certificate authority for short-lived clusters: local ones, chaos runs, tests. It keeps its key in memory, and
+ * A CA for short-lived clusters: local ones, chaos runs, tests. It keeps its key in memory, and
  * issues certificates and revocation lists.
  *
  *     authority.issue({ commonName: 'n1', hosts: ['127.0.0.1', 'localhost'] })    -> { cert, key }, in PEM form
@@ -22,7 +22,7 @@ export interface Subject {
   readonly hosts?: readonly string[];
   readonly notBefore?: Date;
   readonly notAfter?: Date;
-  /** Makes a key for this certificate, which takes a while. Otherwise all certificates of the authority share one. */
+  /** Makes a key for this certificate, which takes a while. Otherwise all certificates of the CA share one. */
   readonly ownKey?: boolean;
 }
 
@@ -36,7 +36,7 @@ const SERIAL_BYTES = 16;
 const DAY_MS = 86_400_000;
 
 export class Authority {
-  /** The authority's own certificate in PEM form, to be trusted by others. */
+  /** The CA's own certificate in PEM form, to be trusted by others. */
   readonly cert: string;
   readonly #key: forge.pki.rsa.PrivateKey;
   readonly #name: forge.pki.CertificateField[];
@@ -57,7 +57,7 @@ export class Authority {
     return new Authority(name, await makeKeys(), await makeKeys());
   }
 
-  /** An authority whose certificate is signed by this one. */
+  /** A CA whose certificate is signed by this one. */
   async subordinate(name: string): Promise<Authority> {
     return new Authority(name, await makeKeys(), await makeKeys(), this);
   }

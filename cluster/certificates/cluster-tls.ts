@@ -1,5 +1,5 @@
 /**
- * Mutual TLS for a local cluster: one authority, one certificate that all members use on both ports, and one for the
+ * Mutual TLS for a local cluster: one CA, one certificate that all members use on both ports, and one for the
  * clients.
  */
 

@@ -1,12 +1,12 @@
 /**
- * The operations of the clients and their answers, as data for the checkers. Every put has a unique value, so each read
- * tells which write it saw.
+ * The operations of the clients and their responses, as data for the checkers. Every put has a unique value, so each
+ * read tells which write it saw.
  *
- *     outcome    ok        it was answered; `revision` is from the answer
+ *     outcome    ok        it succeeded; `revision` is from the response
  *                failed    it certainly had no effect, and never will
- *                unknown   there was no answer; it may have had an effect, or have one later
+ *                unknown   there was no response; it may have had an effect, or have one later
  *
- * Times are in milliseconds of one clock. An operation without an answer has completedAt Infinity.
+ * Times are in milliseconds of one clock. An operation without a response has completedAt Infinity.
  */
 
 export type Outcome = 'ok' | 'failed' | 'unknown';
@@ -16,7 +16,7 @@ interface Timed {
   readonly outcome: Outcome;
   readonly invokedAt: number;
   readonly completedAt: number;
-  /** From the header of the answer; 0 without an answer. */
+  /** From the header of the response; 0 without a response. */
   readonly revision: number;
 }
 
@@ -51,7 +51,7 @@ export interface Swap extends Timed {
 export interface Read extends Timed {
   readonly kind: 'read';
   readonly seen: string | undefined;
-  /** Whether the read was serializable, that is, answered by the member without asking the others. */
+  /** Whether the read was serializable, that is, served by the member without asking the others. */
   readonly serializable: boolean;
 }
 
@@ -78,13 +78,16 @@ export interface Previous {
   readonly previous: number;
 }
 
-/** A bookmark: everything up to a revision has been delivered. `told` is the number of revisions received before it. */
+/**
+ * A progress notification: everything up to a revision has been delivered. `told` is the number of revisions received
+ * before it.
+ */
 export interface Progress {
   readonly after: number;
   readonly revision: number;
 }
 
-/** What a watcher received, in order: at each place a revision and the mark of its events. */
+/** What a watcher received, in order: at each index a revision and the mark of its events. */
 export interface Told {
   readonly name: string;
   readonly prefix: string;

@@ -1,9 +1,10 @@
 /**
  * Checks that no lease ends too early, and that every lease ends. A lease must live for its TTL from the moment at
  * which the last acknowledged keepalive (or the grant) was sent. Its end is proven when anyone hears that its keys were
- * deleted, because nothing else deletes them. Both times are of one clock, so a late answer cannot cause a false alarm.
+ * deleted, because nothing else deletes them. Both times are of one clock, so a late response cannot cause a false
+ * alarm.
  *
- *     sent      granted   kept alive      kept alive (no answer)
+ *     sent      granted   kept alive      kept alive (no response)
  *     must live |---TTL---|--------TTL--------|
  *     heard                           "a deleted": too early      "a deleted": correct
  */
@@ -36,7 +37,7 @@ export function checkLeases(lives: readonly LeaseLife[], log: RevisionLog, left:
     }
     if (ends.size > 1) findings.add(`the keys of lease ${id} went at revisions ${[...ends].join(' and ')}`);
     for (const revision of ends) {
-      const earlyMs = aliveUntil - log.toldAt(revision);
+      const earlyMs = aliveUntil - log.receivedAt(revision);
       if (earlyMs > 0)
         findings.add(`lease ${id} ended at revision ${revision}, at least ${earlyMs.toFixed(0)} ms early`);
     }

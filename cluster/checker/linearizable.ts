@@ -59,7 +59,7 @@ export function checkLinearizable(
 
 /**
  * The operations that the register must explain. Rejected ones had no effect. An operation with an unknown outcome that
- * nobody saw can be left out, unless a later delete found a key: no other answer depends on it, and each one doubles
+ * nobody saw can be left out, unless a later delete found a key: no other response depends on it, and each one doubles
  * the number of orders.
  */
 function intervalsOf(operations: readonly Operation[]): readonly Interval<Operation>[] {

@@ -1,5 +1,6 @@
 /**
- * Checks every answer against the log. An answer has a revision, so it can be compared with the log at that revision:
+ * Checks every response against the log. A response has a revision, so it can be compared with the log at that
+ * revision:
  *
  *     a read at revision r returned the key as it was at r
  *     and r is not below any revision that was acknowledged to anyone before the read was sent
@@ -34,7 +35,7 @@ export function checkReads(operations: readonly Operation[], log: RevisionLog): 
   return check('every answer is of its revision, and no older than it may be', count, findings);
 }
 
-/** Whether the answer has the key's value at its revision. That of a successful swap or delete has not. */
+/** Whether the response has the key's value at its revision. That of a successful swap or delete has not. */
 function looked(operation: Operation): operation is Extract<Operation, { kind: 'read' | 'swap' | 'delete' }> {
   if (operation.kind === 'read') return true;
   if (operation.kind === 'swap') return !operation.swapped;

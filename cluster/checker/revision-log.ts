@@ -23,7 +23,7 @@ export class RevisionLog {
   readonly #events = new Map<number, readonly LoggedEvent[]>();
   readonly #versions = new Map<string, Version[]>();
   /** When each revision was first reported, on the clock of the run. */
-  readonly #toldAt = new Map<number, number>();
+  readonly #receivedAt = new Map<number, number>();
   #sorted = true;
   #last = 0;
 
@@ -37,18 +37,18 @@ export class RevisionLog {
   }
 
   /** `teller` received exactly these events for this revision, at time `at`. */
-  add(teller: string, revision: number, events: readonly LoggedEvent[], at = 0): void {
+  add(watcher: string, revision: number, events: readonly LoggedEvent[], at = 0): void {
     const known = this.#events.get(revision);
     if (known !== undefined) {
       if (markOf(known) !== markOf(events)) {
         this.disagreements.add(
-          `${teller} was told of ${text(events)} at revision ${revision}, others of ${text(known)}`,
+          `${watcher} was told of ${text(events)} at revision ${revision}, others of ${text(known)}`,
         );
       }
       return;
     }
     this.#events.set(revision, events);
-    this.#toldAt.set(revision, at);
+    this.#receivedAt.set(revision, at);
     if (revision < this.#last) this.#sorted = false;
     this.#last = Math.max(this.#last, revision);
     for (const { type, key, value } of events) {
@@ -59,8 +59,8 @@ export class RevisionLog {
   }
 
   /** Infinity if the revision was never reported. */
-  toldAt(revision: number): number {
-    return this.#toldAt.get(revision) ?? Infinity;
+  receivedAt(revision: number): number {
+    return this.#receivedAt.get(revision) ?? Infinity;
   }
 
   at(revision: number): readonly LoggedEvent[] | undefined {

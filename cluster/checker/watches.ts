@@ -23,57 +23,57 @@ export function checkWatches(
 ): Check {
   const findings = new Findings();
   let count = 0;
-  for (const told of watchers) {
+  for (const notified of watchers) {
     const own = new Findings();
-    if (told.failure !== undefined) own.add(`its watch ended: ${told.failure}`);
-    checkGaps(told, compactedThrough, own);
-    checkOrder(told, log, through, own);
-    checkProgress(told, own);
-    checkPrevious(told, log, compactedThrough, own);
-    findings.addAll(own, told.name);
-    count += told.revisions.length;
+    if (notified.failure !== undefined) own.add(`its watch ended: ${notified.failure}`);
+    checkGaps(notified, compactedThrough, own);
+    checkOrder(notified, log, through, own);
+    checkProgress(notified, own);
+    checkPrevious(notified, log, compactedThrough, own);
+    findings.addAll(own, notified.name);
+    count += notified.revisions.length;
   }
   return check('no watcher was told too little, too much or out of order', count, findings);
 }
 
-function checkOrder(told: Told, log: RevisionLog, through: number, findings: Findings): void {
+function checkOrder(notified: Told, log: RevisionLog, through: number, findings: Findings): void {
   let at = 0;
   let gap = 0;
   const surplus = (): void => {
-    const revision = told.revisions[at];
-    const before = told.revisions[at - 1] ?? 0;
+    const revision = notified.revisions[at];
+    const before = notified.revisions[at - 1] ?? 0;
     const how =
       revision === before ? 'twice' : revision !== undefined && revision < before ? 'out of order' : 'wrongly';
     findings.add(`was told of revision ${revision} ${how}`);
     at++;
   };
-  for (let revision = told.from; revision <= through; revision++) {
-    while (revision >= (told.gaps[gap]?.to ?? Infinity)) gap++;
-    if (revision >= (told.gaps[gap]?.from ?? Infinity)) continue;
-    const events = (log.at(revision) ?? []).filter((event) => concerns(told, event));
+  for (let revision = notified.from; revision <= through; revision++) {
+    while (revision >= (notified.gaps[gap]?.to ?? Infinity)) gap++;
+    if (revision >= (notified.gaps[gap]?.from ?? Infinity)) continue;
+    const events = (log.at(revision) ?? []).filter((event) => concerns(notified, event));
     if (events.length === 0) continue;
-    while ((told.revisions[at] ?? Infinity) < revision) surplus();
-    if (told.revisions[at] !== revision) findings.add(`was never told of revision ${revision}`);
-    else if (told.marks[at++] !== markOf(events)) findings.add(`was told of other events at revision ${revision}`);
+    while ((notified.revisions[at] ?? Infinity) < revision) surplus();
+    if (notified.revisions[at] !== revision) findings.add(`was never told of revision ${revision}`);
+    else if (notified.marks[at++] !== markOf(events)) findings.add(`was told of other events at revision ${revision}`);
   }
-  while (at < told.revisions.length) surplus();
+  while (at < notified.revisions.length) surplus();
 }
 
-export function concerns(told: Pick<Told, 'prefix' | 'without'>, { type, key }: LoggedEvent): boolean {
-  return type !== told.without && key.startsWith(told.prefix);
+export function concerns(notified: Pick<Told, 'prefix' | 'without'>, { type, key }: LoggedEvent): boolean {
+  return type !== notified.without && key.startsWith(notified.prefix);
 }
 
-function checkGaps(told: Told, compactedThrough: number, findings: Findings): void {
-  for (const { from, to } of told.gaps) {
+function checkGaps(notified: Told, compactedThrough: number, findings: Findings): void {
+  for (const { from, to } of notified.gaps) {
     if (to <= from) findings.add(`was cancelled at ${from} for a compaction at ${to}, which does not concern it`);
     if (to > compactedThrough) findings.add(`was cancelled for a compaction at ${to}, which nobody asked for`);
   }
 }
 
-/** Who was told that everything up to a revision had come is told nothing of that time afterwards. */
-function checkProgress(told: Told, findings: Findings): void {
-  for (const { after, revision } of told.progress) {
-    const next = told.revisions[after];
+/** After a progress notification, no event at or below its revision may arrive. */
+function checkProgress(notified: Told, findings: Findings): void {
+  for (const { after, revision } of notified.progress) {
+    const next = notified.revisions[after];
     if (next !== undefined && next <= revision) {
       findings.add(`was told that all up to revision ${revision} had come, and then of revision ${next}`);
     }
@@ -81,8 +81,8 @@ function checkProgress(told: Told, findings: Findings): void {
 }
 
 /** What was there before an event, where it can still be read: it cannot when a compaction has come in between. */
-function checkPrevious(told: Told, log: RevisionLog, compactedThrough: number, findings: Findings): void {
-  for (const { revision, key, previous } of told.previous) {
+function checkPrevious(notified: Told, log: RevisionLog, compactedThrough: number, findings: Findings): void {
+  for (const { revision, key, previous } of notified.previous) {
     const before = log.stateOf(key, revision - 1);
     const wanted = before?.value === undefined ? 0 : before.revision;
     if (previous === wanted || (previous === 0 && revision <= compactedThrough)) continue;

@@ -1,6 +1,6 @@
 /**
  * Searches for an order of operations, each at one moment between its call and its return, in which a sequential
- * machine gives the same answers. It is the algorithm of Wing and Gong (1993), with Lowe's memory of configurations
+ * machine gives the same responses. It is the algorithm of Wing and Gong (1993), with Lowe's memory of configurations
  * (2017):
  *
  *     time  ------------------------------------------->
@@ -12,21 +12,21 @@
  *       a call whose operation is possible in this state: take it (remove its call and return), restart at the front
  *       a return: its operation should have been taken, so the last choice was wrong: undo it, and go on after it
  *
- * The same set of taken operations with the same state is not searched twice. An operation without an answer has no
+ * The same set of taken operations with the same state is not searched twice. An operation without a response has no
  * return: it may be taken at any time after its call, or never.
  */
 
 export interface Interval<Op> {
   readonly op: Op;
   readonly calledAt: number;
-  /** Infinity if it was never answered. */
+  /** Infinity if it got no response. */
   readonly returnedAt: number;
 }
 
 /** A sequential machine. States are texts, so that they can be compared and remembered. */
 export interface Machine<Op> {
   readonly initial: string;
-  /** The state after the operation; undefined if it cannot give its answer in this state. */
+  /** The state after the operation; undefined if it cannot give its response in this state. */
   step(state: string, op: Op): string | undefined;
 }
 
@@ -40,7 +40,7 @@ interface Entry {
   next: Entry | undefined;
 }
 
-/** Searches at most this many configurations. Beyond that the answer is 'undecided'. */
+/** Searches at most this many configurations. Beyond that the response is 'undecided'. */
 export function judge<Op>(
   intervals: readonly Interval<Op>[],
   machine: Machine<Op>,
@@ -97,7 +97,7 @@ function isNew(seen: Set<string>, taken: BitSet, operation: number, state: strin
 interface List {
   readonly head: Entry;
   readonly calls: readonly Entry[];
-  /** Undefined for an operation that was never answered. */
+  /** Undefined for an operation that got no response. */
   readonly returns: readonly (Entry | undefined)[];
 }
 

@@ -51,13 +51,13 @@ export async function checkReplays(
   return { name: "each watcher's replay equals the store", count: watchers.length, findings };
 }
 
-/** Checks that each watcher received exactly the events of the history that it asked for. */
+/** Checks that each watcher received exactly the events of the history that it requested. */
 export function checkDigests(watchers: readonly Watcher[], history: History): Check {
   const findings = new Findings();
   for (const watcher of watchers) {
     const expected = history.expected.get(watcher)?.text;
-    const told = watcher.replay.digest.text;
-    if (told !== expected) findings.add(`${watcher.plan.name}: was told ${told}, history has ${expected}`);
+    const notified = watcher.replay.digest.text;
+    if (notified !== expected) findings.add(`${watcher.plan.name}: was told ${notified}, history has ${expected}`);
   }
   return { name: 'no event lost, doubled or out of order', count: watchers.length, findings };
 }

@@ -83,7 +83,7 @@ export class Demo {
       );
       server = await this.#loadAndKill(client, server, dataDir);
       const checks = await this.#check(client, fleet);
-      await this.#askForDelay(server);
+      await this.#readLoopDelay(server);
       this.#report(checks, fleet);
       return checks.every(({ findings }) => findings.count === 0);
     } finally {
@@ -173,7 +173,7 @@ export class Demo {
       this.#stanzas,
       this.#putsAround(half, {
         soon: () => {
-          asked = this.#askForDelay(first).catch(() => {});
+          asked = this.#readLoopDelay(first).catch(() => {});
         },
         now: () => {
           restarting ??= restart();
@@ -234,9 +234,9 @@ export class Demo {
     this.#note('read the history', history.events, startedAt);
 
     startedAt = performance.now();
-    const told = fleet.delivered;
+    const notified = fleet.delivered;
     await this.#catchUp(fleet, history);
-    this.#note('watchers catch up', fleet.delivered - told, startedAt);
+    this.#note('watchers catch up', fleet.delivered - notified, startedAt);
 
     startedAt = performance.now();
     const store = await readStore(client, revision);
@@ -256,14 +256,14 @@ export class Demo {
   /** Resolves when each watcher has received as many events as the history has for it, or when no more arrive. */
   async #catchUp(fleet: Fleet, history: History): Promise<void> {
     const expected = [...history.expected.values()].reduce((sum, digest) => sum + digest.count, 0);
-    const told = fleet.delivered;
-    const bar = new ProgressBar(this.#output, 'watchers catch up', expected - told);
+    const notified = fleet.delivered;
+    const bar = new ProgressBar(this.#output, 'watchers catch up', expected - notified);
     let before = -1;
     let movedAt = performance.now();
     const lacks = (): boolean =>
       fleet.watchers.some((watcher) => watcher.replay.digest.count < (history.expected.get(watcher)?.count ?? 0));
     while (lacks()) {
-      bar.to(fleet.delivered - told);
+      bar.to(fleet.delivered - notified);
       if (fleet.delivered !== before) movedAt = performance.now();
       else if (performance.now() - movedAt > STANDSTILL_MS) break;
       before = fleet.delivered;
@@ -272,7 +272,7 @@ export class Demo {
     bar.finish();
   }
 
-  async #askForDelay(server: ServerProcess): Promise<void> {
+  async #readLoopDelay(server: ServerProcess): Promise<void> {
     const delay = await loopDelay(server.endpoint);
     if (delay !== undefined) this.#delays.push(delay);
   }

@@ -1,4 +1,4 @@
-/** What the demo keeps of a pair that a watcher was told of, or that was read. */
+/** What the demo keeps of a key-value that a watcher was notified of, or that was read. */
 
 import { crc32 } from 'node:zlib';
 import type { KeyValue } from '../../src/client/index.ts';

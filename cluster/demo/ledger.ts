@@ -26,7 +26,7 @@ export class Ledger {
     return this.#writes;
   }
 
-  /** Writes without an answer. */
+  /** Writes without a response. */
   get unknown(): number {
     return this.#unknown.size;
   }

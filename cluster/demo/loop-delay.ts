@@ -4,7 +4,7 @@
  */
 
 const METRIC = 'watchraft_event_loop_delay_seconds';
-const ASK_WITHIN_MS = 5_000;
+const REQUEST_WITHIN_MS = 5_000;
 
 export interface LoopDelay {
   /** An upper bound of the longest hold, in seconds; Infinity if it was above the highest bucket. */
@@ -29,6 +29,6 @@ export function loopDelayOf(metrics: string): LoopDelay | undefined {
 
 /** Reads /metrics on the client port of a server. */
 export async function loopDelay(endpoint: string): Promise<LoopDelay | undefined> {
-  const response = await fetch(`http://${endpoint}/metrics`, { signal: AbortSignal.timeout(ASK_WITHIN_MS) });
+  const response = await fetch(`http://${endpoint}/metrics`, { signal: AbortSignal.timeout(REQUEST_WITHIN_MS) });
   return loopDelayOf(await response.text());
 }

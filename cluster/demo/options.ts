@@ -24,7 +24,7 @@ export const USAGE = `npm run demo -- [flags]
                    --advertise-client-urls are put after it (node dist/cli/main.js)
 `;
 
-/** Throws a TypeError that says what is wrong with the arguments. Undefined if help was asked for. */
+/** Throws a TypeError that says what is wrong with the arguments. Undefined if help was requested. */
 export function parseOptions(args: readonly string[]): DemoOptions | undefined {
   const { values } = parseArgs({
     args: [...args],

@@ -42,11 +42,11 @@ function field(stanza: string, name: string): string | undefined {
   return value === '' ? undefined : value;
 }
 
-/** Divides text, which may come in pieces of any length, into packages. Stanzas that name no package are left out. */
-export async function* parsePackages(pieces: AsyncIterable<string>): AsyncGenerator<Package, void, undefined> {
+/** Divides text, which may come in chunks of any length, into packages. Stanzas that name no package are left out. */
+export async function* parsePackages(chunks: AsyncIterable<string>): AsyncGenerator<Package, void, undefined> {
   let rest = '';
-  for await (const piece of pieces) {
-    rest += piece;
+  for await (const chunk of chunks) {
+    rest += chunk;
     for (let end = rest.indexOf('\n\n'); end !== -1; end = rest.indexOf('\n\n')) {
       const stanza = rest.slice(0, end);
       rest = rest.slice(end + 2);

@@ -9,8 +9,8 @@
  *     delete k        rev 9
  *     put k version 1 rev 12     the key is new again
  *
- * Revisions only increase, and all events of a revision come in one batch. With prev_kv, the previous pair must equal
- * the replay's. At the end the replay must equal the store (compareWithStore), and its digest that of the history
+ * Revisions only increase, and all events of a revision come in one batch. With prev_kv, the previous key-value must
+ * equal the replay's. At the end the replay must equal the store (compareWithStore), and its digest that of the history
  * (history.ts). The digest also finds what leaves no gap: a key that was created and deleted unseen.
  */
 
@@ -60,11 +60,13 @@ export class Replay {
   compareWithStore(store: ReadonlyMap<string, Held>): void {
     if (this.#options.filters.includes('noPut')) return;
     for (const [key, held] of store) {
-      const told = this.#held.get(key);
-      if (told === undefined) this.findings.add(`${key} is in the store and was never told`);
-      else if (told.modRevision !== held.modRevision) {
-        this.findings.add(`${key} is at revision ${held.modRevision} in the store and was told at ${told.modRevision}`);
-      } else if (told.version !== held.version || told.crc !== held.crc) {
+      const notified = this.#held.get(key);
+      if (notified === undefined) this.findings.add(`${key} is in the store and was never told`);
+      else if (notified.modRevision !== held.modRevision) {
+        this.findings.add(
+          `${key} is at revision ${held.modRevision} in the store and was told at ${notified.modRevision}`,
+        );
+      } else if (notified.version !== held.version || notified.crc !== held.crc) {
         this.findings.add(`${key} has another value or version in the store, at the same revision ${held.modRevision}`);
       }
     }

@@ -12,11 +12,11 @@ export type Write =
 export interface WriterOptions {
   /** Called after each acknowledged write. */
   readonly onWritten: () => void;
-  /** Called for each write that failed because the server was away. Throws if that must not happen. */
+  /** Called for each write that failed because the server was down. Throws if that must not happen. */
   readonly onLost: (write: Write, error: ClientError) => void;
 }
 
-/** Makes all writes. Rejects with the first error that is not about the server being away. */
+/** Makes all writes. Rejects with the first error that is not about the server being down. */
 export async function writeAll(
   client: Client,
   writes: AsyncIterable<Write>,

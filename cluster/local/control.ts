@@ -26,7 +26,7 @@ export class NoRunnerError extends Error {
   override readonly name = 'NoRunnerError';
 }
 
-/** Answers commands until it is closed. Rejects if a runner runs in that directory already. */
+/** Serves commands until it is closed. Rejects if a runner runs in that directory already. */
 export async function serveControl(
   directory: string,
   handle: (words: readonly string[]) => Promise<string>,
@@ -41,7 +41,7 @@ export async function serveControl(
   return server;
 }
 
-/** Sends a command to the runner and resolves to its answer. */
+/** Sends a command to the runner and resolves to its response. */
 export async function callControl(directory: string, words: readonly string[]): Promise<Answer> {
   const socket = connect({ path: socketPath(directory) });
   try {
@@ -67,11 +67,11 @@ async function converse(socket: Socket, handle: (words: readonly string[]) => Pr
   });
   await new Promise((resolve) => void socket.on('end', resolve).on('close', resolve));
   if (socket.destroyed) return;
-  const answer = await answerTo(request, handle);
-  if (!socket.destroyed) socket.end(`${JSON.stringify(answer)}\n`);
+  const response = await responseTo(request, handle);
+  if (!socket.destroyed) socket.end(`${JSON.stringify(response)}\n`);
 }
 
-async function answerTo(request: string, handle: (words: readonly string[]) => Promise<string>): Promise<Answer> {
+async function responseTo(request: string, handle: (words: readonly string[]) => Promise<string>): Promise<Answer> {
   try {
     const words: unknown = JSON.parse(request);
     if (!Array.isArray(words)) throw new TypeError('a list of words is wanted');

@@ -3,8 +3,8 @@
  * has it.
  */
 
-/** A live member answers within this time, unless a failpoint holds it up. */
-const ANSWER_WITHIN_MS = 5_000;
+/** A live member responds within this time, unless a failpoint holds it up. */
+const RESPONSE_WITHIN_MS = 5_000;
 
 export class FailpointClient {
   readonly #url: string;
@@ -14,7 +14,7 @@ export class FailpointClient {
     this.#url = `http://${address}`;
   }
 
-  /** Rejects if the member does not answer, or does not know the failpoint or the terms. */
+  /** Rejects if the member does not respond, or does not know the failpoint or the terms. */
   async arm(name: string, terms: string): Promise<void> {
     await this.#ask('PUT', name, terms);
   }
@@ -35,7 +35,7 @@ export class FailpointClient {
   }
 
   async #ask(method: string, path: string, body?: string): Promise<string> {
-    const signal = AbortSignal.timeout(ANSWER_WITHIN_MS);
+    const signal = AbortSignal.timeout(RESPONSE_WITHIN_MS);
     const response = await fetch(`${this.#url}/${path}`, { method, signal, ...(body === undefined ? {} : { body }) });
     const text = await response.text();
     if (!response.ok) throw new Error(`${method} ${this.#url}/${path}: ${response.status} ${text.trim()}`);

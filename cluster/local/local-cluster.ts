@@ -1,6 +1,6 @@
 /**
  * A cluster of real processes on this machine, with links between them that can be cut. The runner and the chaos run
- * use it. Data, logs and the list of members are below one directory, so a stopped cluster can go on.
+ * use it. Data, logs and the list of members are below one directory, so a stopped cluster can continue.
  *
  *     cluster.etcd/  cluster.json  n1/  n1.log  n2/  n2.log  n3/  n3.log
  */
@@ -50,7 +50,7 @@ export interface LocalClusterOptions {
   readonly firstPort?: number | undefined;
   /** Mutual TLS on both ports of every member. */
   readonly secure?: boolean;
-  /** Used for questions to the members when auth is on. */
+  /** Used for requests to the members when auth is on. */
   readonly credentials?: Credentials | undefined;
   readonly onNote?: (text: string) => void;
 }
@@ -262,7 +262,7 @@ export class LocalCluster {
     return this.#change(async (client) => {
       const url = peerUrlOf(place);
       const before = await client.memberList();
-      // An earlier attempt whose answer was lost may have added it.
+      // An earlier attempt whose response was lost may have added it.
       const isKnown = before.members.some(({ peerUrls }) => peerUrls.includes(url));
       const { members } = isKnown ? before : await client.memberAdd([url], { isLearner });
       const namedAs = ({ name, peerUrls }: MemberInfo): string => (peerUrls.includes(url) ? place.name : name);
@@ -289,7 +289,7 @@ export class LocalCluster {
     const member = this.member(name);
     await this.#change(async (client) => {
       const info = await infoOf(client, member);
-      // A member that hears of its removal ends by itself.
+      // A member that learns of its removal ends by itself.
       member.expectEnd();
       if (info !== undefined) await client.memberRemove(info.id);
     });

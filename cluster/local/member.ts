@@ -71,7 +71,7 @@ export class Member {
   }
 
   /**
-   * Starts the process; `env` applies to this process only. Resolves when it runs, which is before it answers. Rejects
+   * Starts the process; `env` applies to this process only. Resolves when it runs, which is before it responds. Rejects
    * if the program cannot be started.
    */
   async start(env: Readonly<Record<string, string>> = {}): Promise<void> {
@@ -124,10 +124,10 @@ export class Member {
   async stop(): Promise<void> {
     if (this.#state === 'paused') this.resume();
     const stopped = this.#end('SIGTERM');
-    const patience = new AbortController();
-    const late = sleep(STOP_WITHIN_MS, 'late' as const, { signal: patience.signal }).catch(() => 'stopped' as const);
+    const deadline = new AbortController();
+    const late = sleep(STOP_WITHIN_MS, 'late' as const, { signal: deadline.signal }).catch(() => 'stopped' as const);
     if ((await Promise.race([stopped, late])) === 'late') await this.#end('SIGKILL');
-    patience.abort();
+    deadline.abort();
   }
 
   /** Sends SIGSTOP: the process keeps its connections and does nothing. */

@@ -1,6 +1,6 @@
 /**
- * Asks the members for their state: Maintenance Status, which a member answers without asking the others, and the
- * gauges of /metrics. A member that does not answer in time is silent, and its earlier state is not repeated.
+ * Asks the members for their state: Maintenance Status, which a member serves without asking the others, and the
+ * gauges of /metrics. A member that does not respond in time is silent, and its earlier state is not repeated.
  */
 
 import { get as getPlain, type IncomingMessage } from 'node:http';
@@ -18,7 +18,7 @@ import { isListening } from '../process/index.ts';
 import { clientEndpointOf } from './layout.ts';
 import type { Member } from './member.ts';
 
-/** `guarded`: the member rejects the question, because auth is on and no credentials were given. */
+/** `guarded`: the member rejects the request, because auth is on and no credentials were given. */
 export type Role =
   | 'leader'
   | 'follower'
@@ -57,7 +57,7 @@ export interface ClusterView {
   readonly term: number;
 }
 
-const ANSWER_WITHIN_MS = 700;
+const RESPONSE_WITHIN_MS = 700;
 
 const REJECTIONS: ReadonlySet<string | undefined> = new Set(['userEmpty', 'authFailed']);
 
@@ -67,7 +67,7 @@ export class Monitor {
   readonly #clients = new Map<string, Client>();
   /** The members' names by id. They stay known while a member is silent, so the leader can always be named. */
   readonly #names = new Map<bigint, string>();
-  /** Processes that have answered. */
+  /** Processes that have responded. */
   readonly #heard = new Set<number>();
 
   /** `tls` if the members use it, `credentials` for when auth is on. */
@@ -111,7 +111,7 @@ export class Monitor {
     let client = this.#clients.get(endpoint);
     if (client === undefined) {
       const [tls, credentials] = [this.#tls, this.#credentials];
-      client = connect({ endpoints: [endpoint], tls, credentials, deadlineMs: ANSWER_WITHIN_MS });
+      client = connect({ endpoints: [endpoint], tls, credentials, deadlineMs: RESPONSE_WITHIN_MS });
       this.#clients.set(endpoint, client);
     }
     return client
@@ -135,7 +135,7 @@ async function gaugesAt(endpoint: string, tls: ClientTls | undefined): Promise<G
 }
 
 function metricsOf(endpoint: string, tls: ClientTls | undefined): Promise<IncomingMessage> {
-  const signal = AbortSignal.timeout(ANSWER_WITHIN_MS);
+  const signal = AbortSignal.timeout(RESPONSE_WITHIN_MS);
   return new Promise((resolve, reject) => {
     const request =
       tls === undefined

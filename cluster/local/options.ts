@@ -14,7 +14,7 @@ export interface RunnerOptions {
   readonly fresh: boolean;
   /** Mutual TLS on both ports of every member. */
   readonly secure: boolean;
-  /** Credentials for questions to the members: ETCDCTL_USER, as etcdctl reads it. */
+  /** Credentials for requests to the members: ETCDCTL_USER, as etcdctl reads it. */
   readonly credentials: Credentials | undefined;
   /** A command for a running cluster; empty to run one. */
   readonly command: readonly string[];
@@ -39,7 +39,7 @@ Flags:
 When auth is on, set ETCDCTL_USER=name:password.
 `;
 
-/** Throws a TypeError that says what is wrong with the arguments. Undefined if help was asked for. */
+/** Throws a TypeError that says what is wrong with the arguments. Undefined if help was requested. */
 export function parseOptions(args: readonly string[], user?: string): RunnerOptions | undefined {
   const { values, positionals } = parseArgs({
     args: [...args],

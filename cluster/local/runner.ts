@@ -11,7 +11,7 @@ import type { RunnerOptions } from './options.ts';
 import { type Output, Screen } from './screen.ts';
 
 const SHOW_EVERY_MS = 500;
-const ANSWER_TAKEN_WITHIN_MS = 1_000;
+const RESPONSE_READ_WITHIN_MS = 1_000;
 
 /** Resolves to the exit code when `stop` is aborted or a second shell says `down`. */
 export async function run(options: RunnerOptions, output: Output, stop: AbortController): Promise<number> {
@@ -25,9 +25,9 @@ export async function run(options: RunnerOptions, output: Output, stop: AbortCon
       return 'all members are stopped';
     }
     if (cluster === undefined) throw new Error('the cluster is starting');
-    const answer = await command(cluster, words);
-    if (words[0] !== 'status') screen.note(answer);
-    return answer;
+    const response = await command(cluster, words);
+    if (words[0] !== 'status') screen.note(response);
+    return response;
   });
   try {
     cluster = await LocalCluster.start({
@@ -86,12 +86,12 @@ function aborted(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Resolves when the second shell has its answer, or has gone. */
+/** Resolves when the second shell has its response, or has gone. */
 async function closed(control: Server): Promise<void> {
-  const patience = new AbortController();
-  const late = sleep(ANSWER_TAKEN_WITHIN_MS, undefined, { signal: patience.signal }).catch(() => undefined);
+  const deadline = new AbortController();
+  const late = sleep(RESPONSE_READ_WITHIN_MS, undefined, { signal: deadline.signal }).catch(() => undefined);
   await Promise.race([new Promise((resolve) => control.close(resolve)), late]);
-  patience.abort();
+  deadline.abort();
 }
 
 async function showUntil(stopped: AbortSignal, cluster: LocalCluster, screen: Screen): Promise<void> {

@@ -21,7 +21,7 @@ export interface Output {
   readonly rows?: number | undefined;
 }
 
-/** The latest notes stay on the screen, as far as there is room. */
+/** The latest notes stay on the screen, as far as there is space. */
 const NOTES_MAX = 8;
 
 /** For a terminal that does not tell its width. */
@@ -72,7 +72,7 @@ export class Screen {
     this.#draw();
   }
 
-  /** Makes room for the screen. */
+  /** Makes space for the screen. */
   begin(): void {
     if (this.#output.isTTY === true) this.#output.write('\x1b[2J\x1b[H');
   }

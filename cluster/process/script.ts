@@ -23,7 +23,7 @@ export function wholeNumber(flag: string, text: string, least = 0, most: number 
   throw new TypeError(`${flag}: a whole number from ${least} ${limit} is wanted, not '${text}'`);
 }
 
-/** How long to go on, such as 0.5. */
+/** How long to continue, such as 0.5. */
 export function minutesOf(text: string, most: number = Number.POSITIVE_INFINITY): number {
   const minutes = Number(text);
   if (minutes > 0 && minutes <= most) return minutes;

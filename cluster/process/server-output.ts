@@ -1,6 +1,6 @@
 /** Passes the output of this project's servers on to a listener, which the tests use (test/support/secret-scan.ts). */
 
-/** Gets the process's pid and a piece of its output, which may begin and end anywhere. */
+/** Gets the process's pid and a chunk of its output, which may begin and end anywhere. */
 type Listener = (pid: number, text: string) => void;
 
 let listener: Listener | undefined;

@@ -1,6 +1,6 @@
 /**
  * A server in a process of its own. It is started directly, so that signals reach its pid; it is asked until it
- * answers; and it ends by a signal. Any server with etcd's flags will do.
+ * responds; and it ends by a signal. Any server with etcd's flags will do.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -27,7 +27,7 @@ export interface Exit {
 }
 
 const READY_WITHIN_MS = 120_000;
-const ASK_EVERY_MS = 20;
+const PROBE_EVERY_MS = 20;
 /** The newest output is kept for error messages. */
 const OUTPUT_CHARACTERS_MAX = 16 * 1024;
 
@@ -52,7 +52,7 @@ export class ServerProcess {
       });
     }
     this.#killWithUs = () => void child.kill('SIGKILL');
-    // It comes first: whoever removes the server's files then must not meet it at work.
+    // It comes first: the server must have stopped before its files are removed.
     process.prependListener('exit', this.#killWithUs);
     this.#exited = new Promise((resolve) => {
       // Not 'exit': its last output may come after that.
@@ -64,7 +64,7 @@ export class ServerProcess {
     });
   }
 
-  /** Starts a server and resolves when it answers. Rejects with its last output if it ends or takes too long. */
+  /** Starts a server and resolves when it responds. Rejects with its last output if it ends or takes too long. */
   static async start(options: ServerOptions): Promise<ServerProcess> {
     // It would be taken for the new server.
     if (await isListening(options.clientPort))
@@ -115,22 +115,22 @@ export class ServerProcess {
     const client = connect({ endpoints: [this.endpoint], tls, deadlineMs: 1000 });
     try {
       for (;;) {
-        const refused = (await isListening(clientPort))
+        const rejected = (await isListening(clientPort))
           ? await client.get('\0', { limit: 1, keysOnly: true }).then(
               () => undefined,
               (error: unknown) => error,
             )
           : new Error('nothing listens at its port');
-        if (refused === undefined || isOurRefusal(refused)) return;
+        if (rejected === undefined || isOurRejection(rejected)) return;
         if (this.#exit !== undefined) {
           throw new Error(`the server ended before it was ready (${describe(this.#exit)}):\n${this.#output}`);
         }
         if (Date.now() > giveUpAt) {
           throw new Error(`the server was not ready within ${READY_WITHIN_MS} ms:\n${this.#output}`, {
-            cause: refused,
+            cause: rejected,
           });
         }
-        await sleep(ASK_EVERY_MS);
+        await sleep(PROBE_EVERY_MS);
       }
     } finally {
       client.close();
@@ -138,8 +138,8 @@ export class ServerProcess {
   }
 }
 
-/** A server with auth on rejects this question, but it does answer. */
-function isOurRefusal(error: unknown): boolean {
+/** A server with auth on rejects this request, but it does respond. */
+function isOurRejection(error: unknown): boolean {
   return error instanceof ClientError && (error.code === 'userEmpty' || error.code === 'permissionDenied');
 }
 

@@ -2,7 +2,7 @@
  * A TCP proxy in front of one member's peer port. Each connection is subject to the two links between the member that
  * opened it and the member behind. `routeOf` finds out who opened it.
  *
- *     n1 ---> [ proxy of n2 ] ---> n2        bytes to n2 obey the link n1 -> n2, answers the link n2 -> n1
+ *     n1 ---> [ proxy of n2 ] ---> n2        bytes to n2 obey the link n1 -> n2, responses the link n2 -> n1
  *
  * While either link is cut, the kernel accepts a new connection and the proxy does nothing with it. So its opener
  * waits, as after a lost SYN, and nothing reaches the member behind.
@@ -31,7 +31,7 @@ export interface LinkProxyOptions {
   readonly routeOf: (opened: Socket) => Promise<Route>;
 }
 
-/** More connections are refused. During a long cut, connections collect that their openers have given up. */
+/** More connections are refused. During a long partition, connections collect that their openers have given up. */
 const CONNECTIONS_MAX = 1000;
 
 export class LinkProxy {

@@ -1,6 +1,6 @@
 /**
  * One direction between two members: what n1 sends to n2, on any connection. (A connection that n1 opened carries both
- * directions: its requests are subject to the link n1 -> n2, its answers to n2 -> n1.)
+ * directions: its requests are subject to the link n1 -> n2, its responses to n2 -> n1.)
  *
  *     cut        bytes wait, as when packets are lost and sent again; no connection is closed
  *     delay      each byte arrives later by this time

@@ -4,7 +4,7 @@
  *
  *     source --data--> [ due 10.2 | due 10.3 | end, due 10.3 ] --write--> sink
  *
- * The creator of a pipe adds it to the link's listeners; the pipe removes itself. The end of the source, orderly or
+ * The creator of a pipe adds it to the link's listeners; the pipe removes itself. The end of the source, graceful or
  * not, travels in the same queue, so a cut link hides it.
  */
 
@@ -68,7 +68,7 @@ export class Pipe implements LinkListener {
     this.#pump();
   }
 
-  /** Writes what is due. Stops when the link is cut, the next piece is not due yet, or the sink is full. */
+  /** Writes what is due. Stops when the link is cut, the next chunk is not due yet, or the sink is full. */
   #pump(): void {
     while (this.#timer === undefined && !this.#sinkFull && !this.#link.state.cut && !this.#sink.destroyed) {
       const head = this.#queue[0];

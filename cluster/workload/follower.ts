@@ -32,7 +32,9 @@ export interface FollowerPlan {
 /** What a follower needs of a watch stream. */
 export interface FollowedStream {
   readonly reconnections: number;
-  /** `nextRevision` is where the watch goes on after its connection was lost. It may be before the newest progress. */
+  /**
+   * `nextRevision` is where the watch continues after its connection was lost. It may be before the newest progress.
+   */
   watch(key: string, options: WatchOptions): { readonly nextRevision: number; batches(): AsyncIterable<WatchBatch> };
   requestProgress(): void;
 }
@@ -94,7 +96,7 @@ export class Follower implements Told {
   }
 
   /** Sends a progress request. */
-  askProgress(): void {
+  requestProgress(): void {
     this.#stream.requestProgress();
   }
 
@@ -110,7 +112,7 @@ export class Follower implements Told {
           this.#failure = messageOf(error);
           return;
         }
-        // What it has been told of is no gap.
+        // Revisions that it has received are no gap.
         if (error.compactRevision <= this.#position) continue;
         this.gaps.push({ from: this.#position, to: error.compactRevision });
         this.#position = error.compactRevision;

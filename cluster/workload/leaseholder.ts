@@ -12,7 +12,7 @@ import { PREFIX } from './slots.ts';
 import { filled } from './value.ts';
 import { outcomeOf } from './worker.ts';
 
-const ANSWER_WITHIN_MS = 2_000;
+const RESPONSE_WITHIN_MS = 2_000;
 const TTL_SECONDS_MIN = 2;
 const TTL_SECONDS_MAX = 4;
 /** One lease in this many is not kept alive at all. */
@@ -58,7 +58,7 @@ export class Leaseholder {
     const grantedAt = performance.now();
     let aliveUntil = 0;
     try {
-      const granted = await pick(prng, clients).leaseGrant(ttl, { id, deadlineMs: ANSWER_WITHIN_MS });
+      const granted = await pick(prng, clients).leaseGrant(ttl, { id, deadlineMs: RESPONSE_WITHIN_MS });
       aliveUntil = grantedAt + 1000 * granted.ttl;
     } catch (error) {
       // The lease may exist all the same, and then must end.
@@ -84,7 +84,7 @@ export class Leaseholder {
     const puts = [key, other].map((one) => put(one, filled(operation.value), { lease: id }));
     const invokedAt = performance.now();
     try {
-      const { revision } = await pick(prng, clients).txn({ success: puts }, { deadlineMs: ANSWER_WITHIN_MS });
+      const { revision } = await pick(prng, clients).txn({ success: puts }, { deadlineMs: RESPONSE_WITHIN_MS });
       record.add({ ...operation, outcome: 'ok', invokedAt, completedAt: performance.now(), revision });
     } catch (error) {
       record.add({ ...operation, outcome: outcomeOf(error), invokedAt, completedAt: Infinity, revision: 0 });

@@ -13,7 +13,7 @@ export function filled(name: string): string {
 
 /**
  * The name in the value, or the whole text if `filled` did not make it. The result is a copy, so it does not keep the
- * answer in memory.
+ * response in memory.
  */
 export function nameIn(bytes: Uint8Array): string {
   const text = textOf(bytes);

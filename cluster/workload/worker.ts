@@ -1,6 +1,6 @@
 /**
- * One client, which makes one operation at a time at its own rate, and stays on one member as long as that answers. It
- * records the answers, and what can be concluded from errors.
+ * One client, which makes one operation at a time at its own rate, and stays on one member as long as that responds. It
+ * records the responses, and what can be concluded from errors.
  */
 
 import { below, type Prng, present } from '../../src/base/index.ts';
@@ -11,7 +11,7 @@ import type { Slots } from './slots.ts';
 import { filled, nameIn } from './value.ts';
 
 /** An operation that takes longer is given up, and its outcome is unknown. */
-const ANSWER_WITHIN_MS = 2_000;
+const RESPONSE_WITHIN_MS = 2_000;
 
 export interface WorkerOptions {
   readonly name: string;
@@ -32,7 +32,7 @@ export interface Marked {
 type Unfinished<T> = T extends Operation ? Omit<T, 'outcome' | 'invokedAt' | 'completedAt' | 'revision'> : never;
 
 interface Answer {
-  /** The operation with the content of the answer. */
+  /** The operation with the content of the response. */
   readonly operation: Unfinished<Operation>;
   readonly revision: number;
 }
@@ -62,12 +62,12 @@ export class Worker {
   async read(): Promise<void> {
     const { prng, slots, clients } = this.#options;
     const { key } = slots.draw(prng);
-    // Readers change the member, because each member must know what others have answered.
+    // Readers change the member, because each member must know what others have acknowledged.
     this.#member = below(prng, clients.length);
     const serializable = below(prng, 5) === 0;
     const operation = { kind: 'read', key, seen: undefined, serializable } as const;
     await this.#do(operation, async (client) => {
-      const { kvs, revision } = await client.get(key, { serializable, deadlineMs: ANSWER_WITHIN_MS });
+      const { kvs, revision } = await client.get(key, { serializable, deadlineMs: RESPONSE_WITHIN_MS });
       const seen = kvs[0] === undefined ? undefined : nameIn(kvs[0].value);
       return { operation: { ...operation, seen }, revision };
     });
@@ -79,7 +79,7 @@ export class Worker {
     return { put, delete: await this.#until(signal, 'delete', () => this.#delete(key)) };
   }
 
-  /** The revision of the acknowledged attempt. A delete that finds nothing follows one that was not answered. */
+  /** The revision of the acknowledged attempt. A delete that finds nothing follows one that got no response. */
   async #until(signal: AbortSignal, kind: 'put' | 'delete', act: () => Promise<void>): Promise<number> {
     for (;;) {
       signal.throwIfAborted();
@@ -92,7 +92,7 @@ export class Worker {
   #put(key: string, value: string): Promise<void> {
     const operation = { kind: 'put', key, value } as const;
     return this.#do(operation, async (client) => {
-      const { revision } = await client.put(key, filled(value), { deadlineMs: ANSWER_WITHIN_MS });
+      const { revision } = await client.put(key, filled(value), { deadlineMs: RESPONSE_WITHIN_MS });
       this.#options.slots.saw(key, value);
       return { operation, revision };
     });
@@ -102,23 +102,23 @@ export class Worker {
     const operation = { kind: 'pair', key, other, value } as const;
     return this.#do(operation, async (client) => {
       const both = { success: [put(key, filled(value)), put(other, filled(value))] };
-      const { revision } = await client.txn(both, { deadlineMs: ANSWER_WITHIN_MS });
+      const { revision } = await client.txn(both, { deadlineMs: RESPONSE_WITHIN_MS });
       this.#options.slots.saw(key, value);
       return { operation, revision };
     });
   }
 
-  /** Half of the deletes are transactions, whose answers have another form. */
+  /** Half of the deletes are transactions, whose responses have another form. */
   #delete(key: string): Promise<void> {
     const operation = { kind: 'delete', key, found: false } as const;
     const inTxn = below(this.#options.prng, 2) === 0;
     return this.#do(operation, async (client) => {
-      const options = { deadlineMs: ANSWER_WITHIN_MS };
-      const answer = inTxn ? await client.txn({ success: [del(key)] }, options) : await client.del(key, options);
-      const deleted = answer.kind === 'txn' ? answer.results[0] : answer;
+      const options = { deadlineMs: RESPONSE_WITHIN_MS };
+      const response = inTxn ? await client.txn({ success: [del(key)] }, options) : await client.del(key, options);
+      const deleted = response.kind === 'txn' ? response.results[0] : response;
       this.#options.slots.saw(key, undefined);
       const found = deleted?.kind === 'del' && deleted.deleted > 0;
-      return { operation: { ...operation, found }, revision: answer.revision };
+      return { operation: { ...operation, found }, revision: response.revision };
     });
   }
 
@@ -130,7 +130,7 @@ export class Worker {
         success: [put(key, filled(value))],
         failure: [get(key)],
       };
-      const { succeeded, results, revision } = await client.txn(txn, { deadlineMs: ANSWER_WITHIN_MS });
+      const { succeeded, results, revision } = await client.txn(txn, { deadlineMs: RESPONSE_WITHIN_MS });
       const [result] = results;
       const kv = result?.kind === 'get' ? result.kvs[0] : undefined;
       const seen = kv === undefined ? undefined : nameIn(kv.value);
@@ -139,7 +139,7 @@ export class Worker {
     });
   }
 
-  /** Makes the call, and records it with its answer or with what its error tells. */
+  /** Makes the call, and records it with its response or with what its error tells. */
   async #do(asked: Unfinished<Operation>, call: (client: Client) => Promise<Answer>): Promise<void> {
     const client = present(this.#options.clients[this.#member], 'the client of a member');
     const invokedAt = performance.now();

@@ -41,7 +41,7 @@ const COMPACT_BEHIND_CLOSE = 50;
 const COMPACT_BEHIND_FAR = 4_000;
 const COMPACT_WITHIN_MS = 2_000;
 
-const ASK_PROGRESS_EVERY_MS = 1_000;
+const PROGRESS_EVERY_MS = 1_000;
 const LOOK_EVERY_MS = 100;
 /** Long after the longest TTL. */
 const LEASES_END_WITHIN_MS = 30_000;
@@ -102,7 +102,7 @@ export class Workload {
     const prng = new SeededPrng(this.#options.seed);
     const pool = Array.from({ length: WORKERS }, (_, i) => this.#work(i, new SeededPrng(prng.next())));
     const holders = this.#leaseholders.map((holder) => holder.hold(this.#stop.signal));
-    this.#working = Promise.all([...pool, ...holders, this.#compact(prng), this.#askProgress(prng)]);
+    this.#working = Promise.all([...pool, ...holders, this.#compact(prng), this.#requestProgress(prng)]);
     // A bug in a worker ends the others. stop() reports it.
     this.#working.catch(() => this.#stop.abort());
   }
@@ -111,14 +111,14 @@ export class Workload {
   async compact(behind: number): Promise<void> {
     const revision = this.log.last - behind;
     if (revision <= this.#compactedThrough) return;
-    // Counted from here on, because the compaction may happen whatever the answer is.
+    // Counted from here on, because the compaction may happen whatever the response is.
     this.#compactedThrough = revision;
     await this.#roaming.compact(revision, { deadlineMs: COMPACT_WITHIN_MS }).catch((error: unknown) => {
       if (!(error instanceof ClientError)) throw error;
     });
   }
 
-  /** Ends writers, readers and keepalives. Watchers go on. Resolves when the last operation is over. */
+  /** Ends writers, readers and keepalives. Watchers continue. Resolves when the last operation is over. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#working;
@@ -185,11 +185,11 @@ export class Workload {
     return new Worker({ name, prng, clients: this.#clients, slots: this.#slots, record: this.record });
   }
 
-  async #askProgress(prng: Prng): Promise<void> {
+  async #requestProgress(prng: Prng): Promise<void> {
     if (!this.#options.progress) return;
     while (!this.#stop.signal.aborted) {
-      await this.#pause(ASK_PROGRESS_EVERY_MS);
-      pick(prng, this.followers).askProgress();
+      await this.#pause(PROGRESS_EVERY_MS);
+      pick(prng, this.followers).requestProgress();
     }
   }
 

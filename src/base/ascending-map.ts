@@ -69,7 +69,7 @@ export class AscendingMap<V extends object> {
     this.#closeHoles();
   }
 
-  /** The place of the key; -1 if it is not there. Callers check that: an array looks -1 up as a name, slowly. */
+  /** The index of the key; -1 if it is not there. Callers check that: an array looks -1 up as a name, slowly. */
   #find(key: number): number {
     let low = this.#begin;
     let high = this.#keys.length - 1;

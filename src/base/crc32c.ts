@@ -3,8 +3,8 @@
  *
  * A CRC is the remainder of a division over GF(2), here by the polynomial 0x1edc6f41, bits taken from the lowest up (so
  * the constant below is that one mirrored). Byte by byte it takes one look-up each, and each look-up waits for the one
- * before. Slicing by eight (Kounavis and Berry, 2005) takes eight bytes a turn, with eight look-ups that do not wait
- * for each other:
+ * before. Slicing by eight (Kounavis and Berry, 2005) takes eight bytes per iteration, with eight look-ups that do not
+ * wait for each other:
  *
  *     TABLES[0][b]   the CRC of byte b
  *     TABLES[n][b]   the CRC of byte b followed by n zero bytes

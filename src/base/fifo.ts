@@ -1,12 +1,12 @@
 /**
  * A queue of any length. An array's own shift() moves all remaining items once there are some 16,000, so twenty
- * thousand small messages took 0.2 s to take out. Here a taken item leaves a gap, and the gap is cut off when it is
+ * thousand small messages took 0.2 s to take out. Here a taken item leaves a gap, and the gap is removed when it is
  * half of the array.
  *
  *     push a b c    [a b c]      shift -> a    [. b c]      unshift z    [z b c]
  */
 
-/** The gap is not cut off before it has this length. */
+/** The gap is not removed before it has this length. */
 const TAKEN_MIN = 64;
 
 export class Fifo<T> {

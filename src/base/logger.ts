@@ -19,9 +19,9 @@ export interface Logger {
   info(message: string, fields?: LogFields): void;
   /** Something is wrong, and the member copes with it. */
   warn(message: string, fields?: LogFields): void;
-  /** Something failed that needs a person's attention. An orderly start and stop log none. */
+  /** Something failed that needs a person's attention. A graceful start and stop log none. */
   error(message: string, fields?: LogFields): void;
-  /** The last message of a member that cannot go on. It does not end the process. */
+  /** The last message of a member that cannot continue. It does not end the process. */
   fatal(message: string, fields?: LogFields): void;
   /** A logger that adds these fields to each line. */
   child(fields: LogFields): Logger;

@@ -1,6 +1,6 @@
 /**
  * Memory for small things that are made one after the other and forgotten at about the same time. They are cut from one
- * piece, because separate pieces cost more than filling them, and more again when they are collected.
+ * chunk, because separate chunks cost more than filling them, and more again when they are collected.
  *
  *     slab  |pair  |pair    |pair|pair     |....free....|
  *

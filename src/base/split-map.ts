@@ -1,7 +1,7 @@
 /**
- * A map of very many keys. One Map grows and shrinks by moving all its entries, and a million of them hold the event
- * loop for a tenth of a second. So only the first few thousand are in one Map. The others are in many small ones, and a
- * hash of the key chooses which.
+ * A map of very many keys. One Map grows and shrinks by moving all its entries, and a million of them block
+ * the event loop for a tenth of a second. So only the first few thousand are in one Map. The others are in many small
+ * ones, and a hash of the key chooses which.
  */
 
 import type { Key } from './key.ts';

@@ -1,5 +1,9 @@
-/** The versions that this server reports: those of the etcd that it stands in for. */
+/** The versions that this server reports. */
 
+/** Its own: that of package.json. */
+export const WATCHRAFT_VERSION = '0.3.0';
+
+/** The version of etcd whose API it serves. */
 export const SERVER_VERSION = '3.7.1';
 /** The version that all members understand. */
 export const CLUSTER_VERSION = '3.7.0';

@@ -1,4 +1,4 @@
-/** `watchraft replica`: reads its flags and runs a replica until it is told to stop. */
+/** `watchraft replica`: reads its flags and runs a replica until it gets a signal. */
 
 import type { Runtime } from '../config/index.ts';
 import { ConfigError, REPLICA_USAGE, type ReplicaConfig, replicaConfig } from '../config/index.ts';

@@ -45,7 +45,7 @@ const KINDS: readonly MessageBody['kind'][] = [
 const CHANGE_KINDS: readonly ConfigurationChange['kind'][] = ['change', 'enterJoint', 'leaveJoint'];
 const MEMBER_CHANGE_KINDS = ['addVoter', 'addLearner', 'remove'] as const;
 
-/** Room for all fields but the entries. */
+/** Space for all fields but the entries. */
 const HEAD_BYTES_EXPECTED = 64;
 /** An entry without its data. */
 const ENTRY_BYTES_EXPECTED = 32;
@@ -167,7 +167,7 @@ function writeBody(writer: ProtoWriter, message: Message): void {
       writer.numberField(FIELD.requestId, message.requestId);
       return;
     case 'proposeResponse':
-      writeAnswer(writer, message.answer);
+      writeVerdict(writer, message.answer);
       writer.numberField(FIELD.requestId, message.requestId);
       return;
     case 'readIndex':
@@ -223,7 +223,7 @@ function bodyOf(fields: Fields): MessageBody {
     case 'propose':
       return { kind, requestId, proposals };
     case 'proposeResponse':
-      return { kind, requestId, answer: answerOf(fields) };
+      return { kind, requestId, answer: verdictOf(fields) };
     case 'readIndex':
       return { kind, requestId };
     case 'readIndexResponse':
@@ -354,16 +354,16 @@ function readMemberChange(bytes: Bytes): { kind: (typeof MEMBER_CHANGE_KINDS)[nu
   return { kind: known, id };
 }
 
-function writeAnswer(writer: ProtoWriter, answer: LeaderVerdict): void {
-  if (answer.kind === 'refused') {
-    writer.bytesField(FIELD.rejection, Buffer.from(answer.reason, 'utf8'));
+function writeVerdict(writer: ProtoWriter, response: LeaderVerdict): void {
+  if (response.kind === 'refused') {
+    writer.bytesField(FIELD.rejection, Buffer.from(response.reason, 'utf8'));
     return;
   }
-  writer.numberField(FIELD.indexTerm, answer.term);
-  writer.numberField(FIELD.index, answer.index);
+  writer.numberField(FIELD.indexTerm, response.term);
+  writer.numberField(FIELD.index, response.index);
 }
 
-function answerOf({ rejection, index, indexTerm }: Fields): LeaderVerdict {
+function verdictOf({ rejection, index, indexTerm }: Fields): LeaderVerdict {
   if (rejection === '') return { kind: 'appended', index, term: indexTerm };
   // An unknown reason, from a newer version, is still a rejection.
   return { kind: 'refused', reason: REJECTIONS.find((known) => known === rejection) ?? 'noLeader' };

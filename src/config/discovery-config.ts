@@ -11,11 +11,11 @@ export interface ClusterDiscovery {
   readonly kind: 'cluster';
   readonly token: string;
   readonly endpoints: readonly string[];
-  /** For a question, including the connection. */
+  /** For a request, including the connection. */
   readonly responseMsMax: number;
   readonly credentials: { readonly name: string; readonly password: string } | undefined;
   /**
-   * For endpoints without http://. Undefined: TLS is used for https:// only, with the system's certificate authorities.
+   * For endpoints without http://. Undefined: TLS is used for https:// only, with the system's CAs.
    */
   readonly tls: DiscoveryTls | undefined;
 }

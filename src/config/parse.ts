@@ -62,7 +62,7 @@ export function parse(
     case 'unreadable':
       return { kind: 'exit', code: 2, stdout: '', stderr: `${line.problem}\n${USAGE}`, notes: [] };
     case 'stray':
-      return refused(`'${line.word}' is not a valid flag${strayHint(line.word)}`, []);
+      return rejected(`'${line.word}' is not a valid flag${strayHint(line.word)}`, []);
     case 'read':
       break;
     default:
@@ -78,7 +78,7 @@ export function parse(
     const { config, notes: more } = path === '' ? configured(sources) : naming(path, () => configured(sources));
     return { kind: 'serve', config, notes: [...notes, ...more] };
   } catch (error) {
-    if (error instanceof ConfigError) return refused(error.message, notes);
+    if (error instanceof ConfigError) return rejected(error.message, notes);
     throw error;
   }
 }
@@ -93,7 +93,7 @@ function naming<T>(path: string, make: () => T): T {
   }
 }
 
-function refused(problem: string, notes: readonly Note[]): Parsed {
+function rejected(problem: string, notes: readonly Note[]): Parsed {
   const error: Note = {
     level: 'error',
     message: 'failed to verify flags',

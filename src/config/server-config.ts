@@ -159,8 +159,8 @@ export function configOf(settings: Settings): { config: ServerConfig; notes: Not
 
 /**
  * At most once a second, as in Go's gRPC. A file that says 30 and means seconds would otherwise flood every client,
- * because the unit is nanoseconds. Without a time limit for the answer there are no pings, because nothing would follow
- * from one.
+ * because the unit is nanoseconds. Without a time limit for the response there are no pings, because nothing would
+ * follow from one.
  */
 function pings(intervalMs: number, timeoutMs: number): Pick<KeepaliveConfig, 'intervalMs' | 'timeoutMs'> {
   if (intervalMs <= 0 || timeoutMs <= 0) return { intervalMs: 0, timeoutMs: 0 };

@@ -1,10 +1,10 @@
 /**
- * The frame around the views, and what stands in the way of all of them: nobody has signed in, or the member does not
- * answer.
+ * The frame around the views, and what stands in the way of all of them: nobody has logged in, or the member does not
+ * respond.
  */
 
 import { useEffect, useRef } from 'preact/hooks';
-import { needsSignIn, signOut, user } from './api/call.ts';
+import { logOut, needsLogIn, user } from './api/call.ts';
 import { cluster, nameOf, servingMember, watchCluster } from './api/cluster.ts';
 import type { Cluster } from './api/types.ts';
 import mark from './mark.svg';
@@ -18,11 +18,11 @@ import { ClusterView } from './views/cluster.tsx';
 import { KeysView } from './views/keys.tsx';
 import { LeasesView } from './views/leases.tsx';
 import { LiveView } from './views/live.tsx';
-import { SignIn } from './views/sign-in.tsx';
+import { LogIn } from './views/log-in.tsx';
 import { UsersView } from './views/users.tsx';
 import { WatchersView } from './views/watchers.tsx';
 
-const PLACES = [
+const PAGES = [
   ['cluster', 'Cluster', ClusterView],
   ['watchers', 'Watchers', WatchersView],
   ['keys', 'Keys', KeysView],
@@ -32,13 +32,13 @@ const PLACES = [
 ] as const satisfies readonly (readonly [IconName, string, () => unknown])[];
 
 export function App() {
-  if (needsSignIn.value) return <SignIn />;
+  if (needsLogIn.value) return <LogIn />;
   return <Frame />;
 }
 
 function Frame() {
   const { view } = route.value;
-  const [name, title, View] = PLACES.find(([place]) => place === view) ?? PLACES[0];
+  const [name, title, View] = PAGES.find(([place]) => place === view) ?? PAGES[0];
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   useEffect(watchCluster, []);
@@ -52,7 +52,7 @@ function Frame() {
     <div class="frame">
       <Side current={name} />
       <main ref={main} tabIndex={-1} aria-label={title}>
-        <Trouble />
+        <Problem />
         <View key={name} />
       </main>
     </div>
@@ -69,7 +69,7 @@ function Side({ current }: { readonly current: string }) {
         watchraft
       </a>
       <nav class="places" aria-label="Views">
-        {PLACES.map(([name, title]) => (
+        {PAGES.map(([name, title]) => (
           <a key={name} href={linkTo(name)} aria-current={name === current ? 'page' : undefined}>
             <Icon name={name} />
             {title}
@@ -86,9 +86,9 @@ function Side({ current }: { readonly current: string }) {
         <div class="row">
           <ThemeButton />
           {user.value !== '' && (
-            <button type="button" class="plain" onClick={signOut}>
+            <button type="button" class="plain" onClick={logOut}>
               <Icon name="leave" />
-              Sign out
+              Log out
             </button>
           )}
         </div>
@@ -116,9 +116,9 @@ function Served({ cluster: seen }: { readonly cluster: Cluster }) {
 }
 
 /** The member has gone: what is shown is old, and others may know more. */
-function Trouble() {
+function Problem() {
   const { data, error } = cluster.value;
-  if (error === undefined || needsSignIn.value) return null;
+  if (error === undefined || needsLogIn.value) return null;
   const elsewhere = data?.members.filter(({ id, clientUrls }) => id !== data.servedBy && clientUrls.length > 0) ?? [];
   const reached = elsewhere.filter(({ isReachable }) => isReachable);
   const others = reached.length > 0 ? reached : elsewhere;

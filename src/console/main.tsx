@@ -2,7 +2,7 @@
  * The console: a page that shows a cluster through the member that serves it. It knows the protocol only.
  *
  *     api/      what the member is asked          text/     bytes, numbers and differences as people read them
- *     parts/    tables, charts, notices           views/    one for each place that one can go to
+ *     parts/    tables, charts, notices           views/    one for each page
  */
 
 import { render } from 'preact';

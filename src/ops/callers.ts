@@ -8,9 +8,9 @@ import { readFileSync } from 'node:fs';
 let sources: Readonly<Record<string, string>> | undefined;
 
 /** `place` is 'folder/file.js:line'. */
-export function sourceOf(place: string): string {
+export function sourceOf(caller: string): string {
   sources ??= read();
-  return sources[place] ?? place;
+  return sources[caller] ?? caller;
 }
 
 function read(): Readonly<Record<string, string>> {

@@ -1,5 +1,5 @@
 /**
- * How long this thread was ready to run and had no processor, from Linux's /proc/thread-self/schedstat:
+ * How long this thread was ready to run and had no core, from Linux's /proc/thread-self/schedstat:
  *
  *     9120403112 3008117 1182        nanoseconds on a processor, nanoseconds waited for one, times it ran
  */

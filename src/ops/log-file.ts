@@ -57,7 +57,7 @@ export class LogFile {
    * Must be called before each line is written. If the line does not fit, renames the file and returns true: the caller
    * must open a new one.
    */
-  makeRoom(lineBytes: number): boolean {
+  rotateIfFull(lineBytes: number): boolean {
     const isFull = this.#bytes > 0 && this.#bytes + lineBytes > this.#rotation.bytesMax;
     this.#bytes = (isFull ? 0 : this.#bytes) + lineBytes;
     if (!isFull) return false;

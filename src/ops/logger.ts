@@ -9,7 +9,7 @@
  *     2026-11-20T23:44:50.76Z	info	node/node.ts:117	saved snapshot	{"index":10}
  *
  * Every line is written before the call returns, so nothing is lost when the process ends. If the log cannot be written
- * (full disk, closed pipe), the member goes on and reports it once on stderr.
+ * (full disk, closed pipe), the member continues and reports it once on stderr.
  *
  * Fields with names that suggest a client's data are replaced (CENSORED below). This is a last resort: such data must
  * not be passed to the logger.
@@ -131,7 +131,7 @@ class LineLogger implements RootLogger {
 
   #write(method: Method, message: string, fields: LogFields | undefined): void {
     if (!this.#backend.isLevelEnabled(method)) return;
-    // pino puts a message last. As a field it keeps its place.
+    // pino puts a message last. As a field it keeps its position.
     const line: Record<string, unknown> = this.#name === '' ? {} : { logger: this.#name };
     line['caller'] = callerOf(this[method]);
     line['msg'] = message;
@@ -210,7 +210,7 @@ function openOutput(name: string, rotation: LogRotation | undefined, wall: () =>
   return {
     write: (text) => {
       try {
-        if (file?.makeRoom(Buffer.byteLength(text)) === true) stream.reopen();
+        if (file?.rotateIfFull(Buffer.byteLength(text)) === true) stream.reopen();
       } catch (error) {
         // The new file could not be opened: the old one goes on.
         complain(error);

@@ -5,10 +5,10 @@
  *     due      |--10 ms--|--10 ms--|
  *     fired    |---------|------------+4 ms held-|------...
  *
- * On an overloaded machine a timer is late as well, because the thread waits for a processor. The kernel records these
+ * On an overloaded machine a timer is late as well, because the thread waits for a core. The kernel records these
  * waits (cpu-wait.ts), and they are subtracted:
  *
- *     held = lateness - time that the thread waited for a processor since the timer was set
+ *     held = lateness - time that the thread waited for a core since the timer was set
  *
  * So a slow system call or a read from the disk counts, and other processes do not. A hold is measured from when the
  * timer is due, while the waits since it was set are subtracted. So the result may be too low by as much as the
@@ -17,7 +17,7 @@
  * A virtual machine may be stopped for 20 ms and more by its host. If the loop had nothing to do then, nobody held it:
  * it cannot be held for longer than it has worked since the timer was set.
  *
- * A timer costs an idle member more than what it then does, because nothing is in the processor's caches. So after each
+ * A timer costs an idle member more than what it then does, because nothing is in the core's caches. So after each
  * interval in which the loop had little to do, the next one is twice as long, up to a third of a second. Work brings it
  * back to 10 ms; a heartbeat alone does not.
  *
@@ -36,9 +36,9 @@ const IDLE_SHARE = 0.1;
 
 /** How long a thread has done what in its life, in milliseconds. */
 export interface LoopReadings {
-  /** Its event loop had something to do, even if it waited for a processor. */
+  /** Its event loop had something to do, even if it waited for a core. */
   readonly activeMs: () => number;
-  /** It was ready to run and had no processor. */
+  /** It was ready to run and had no core. */
   readonly cpuWaitMs: () => number;
 }
 

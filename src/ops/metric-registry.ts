@@ -5,7 +5,7 @@
  * There are two kinds of metric. A number that another part keeps is read at each scrape and costs nothing in between.
  * A distribution is observed as it happens, without the library (histogram.ts).
  *
- * The library is loaded at the first scrape, and only the files of it that are used. All 88 would hold the event loop
+ * The library is loaded at the first scrape, and only the files of it that are used. All 88 would block the event loop
  * for 50 ms.
  */
 

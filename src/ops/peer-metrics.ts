@@ -97,7 +97,7 @@ function linkMetrics(families: PeerFamilies, local: string): LinkMetrics {
     'To',
     'Messages to the peer that were dropped.',
   );
-  const refused = families.numbers(
+  const rejected = families.numbers(
     'counter',
     'peer_received_failures_total',
     'From',
@@ -125,7 +125,7 @@ function linkMetrics(families: PeerFamilies, local: string): LinkMetrics {
     sent: (to, bytes) => sent.add(to, bytes),
     received: (from, bytes) => received.add(from, bytes),
     sendFailed: (to, messages) => dropped.add(to, messages),
-    receiveFailed: (from) => refused.add(from, 1),
+    receiveFailed: (from) => rejected.add(from, 1),
   };
 }
 

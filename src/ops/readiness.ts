@@ -1,7 +1,7 @@
 /**
- * Tells systemd that the member serves, for units with Type=notify. systemd waits for a datagram on a Unix socket. Node
- * cannot send one, so the program systemd-notify does. Unless the member runs as root, the unit needs NotifyAccess=all:
- * otherwise systemd accepts it from the main process only.
+ * Notifies systemd that the member is ready, for units with Type=notify. systemd waits for a datagram on a Unix socket.
+ * Node cannot send one, so the program systemd-notify does. Unless the member runs as root, the unit needs
+ * NotifyAccess=all: otherwise systemd accepts it from the main process only.
  */
 
 import { promisify } from 'node:util';

@@ -19,7 +19,7 @@
  * configuration that it was planned for:
  *
  *     voters 1 2 3, learner 4   4 shall become a voter: planned
- *     voters 1 2 3              4 has been removed meanwhile, and would return as a voter that never answers: rejected
+ *     voters 1 2 3              4 has been removed meanwhile, and would return as a voter that never responds: rejected
  */
 
 import { type Configuration, isJoint, isSame } from './configuration.ts';
@@ -51,33 +51,33 @@ export type ChangeResult =
   | { readonly ok: true; readonly configuration: Configuration }
   | { readonly ok: false; readonly reason: Rejection };
 
-const refused = (reason: Rejection): ChangeResult => ({ ok: false, reason });
+const rejected = (reason: Rejection): ChangeResult => ({ ok: false, reason });
 
 /** The configuration that `change` makes of `current`, or why it is rejected. Does not modify `current`. */
 export function configurationAfter(current: Configuration, change: ConfigurationChange): ChangeResult {
   if (change.kind === 'leaveJoint') {
-    return isJoint(current) ? { ok: true, configuration: afterJoint(current) } : refused('notJoint');
+    return isJoint(current) ? { ok: true, configuration: afterJoint(current) } : rejected('notJoint');
   }
-  if (isJoint(current)) return refused('changePending');
-  if (change.basis !== undefined && !isSame(change.basis, current)) return refused('outdated');
+  if (isJoint(current)) return rejected('changePending');
+  if (change.basis !== undefined && !isSame(change.basis, current)) return rejected('outdated');
 
   const voters = new Set(current.voters);
   const learners = new Set(current.learners);
   const named = new Set<MemberId>();
   for (const { kind, id } of change.changes) {
     // With two steps for one member, the result would depend on their order.
-    if (id === '' || named.has(id)) return refused('invalidChange');
+    if (id === '' || named.has(id)) return rejected('invalidChange');
     named.add(id);
-    if (kind === 'remove' && !voters.has(id) && !learners.has(id)) return refused('noChange');
-    if (kind === 'addVoter' && voters.has(id)) return refused('noChange');
-    if (kind === 'addLearner' && learners.has(id)) return refused('noChange');
+    if (kind === 'remove' && !voters.has(id) && !learners.has(id)) return rejected('noChange');
+    if (kind === 'addVoter' && voters.has(id)) return rejected('noChange');
+    if (kind === 'addLearner' && learners.has(id)) return rejected('noChange');
     voters.delete(id);
     learners.delete(id);
     if (kind === 'addVoter') voters.add(id);
     if (kind === 'addLearner') learners.add(id);
   }
-  if (named.size === 0) return refused('noChange');
-  if (voters.size === 0) return refused('noVoters');
+  if (named.size === 0) return rejected('noChange');
+  if (voters.size === 0) return rejected('noVoters');
 
   const joint = change.kind === 'enterJoint' || difference(current.voters, voters) > 1;
   const outgoing = joint ? current.voters : [];

@@ -59,7 +59,7 @@ export class ConfigurationHistory {
     this.#dated = [base, ...this.#dated.filter((dated) => dated.index > index)];
   }
 
-  /** A snapshot took the place of the whole log. */
+  /** A snapshot replaced the whole log. */
   restore(mark: SnapshotMark): void {
     this.#dated = [{ index: mark.index, configuration: mark.configuration }];
   }

@@ -12,7 +12,7 @@ import type { MemberId } from './member-id.ts';
 /** All lists sorted, so that equal configurations are equal entry by entry. */
 export interface Configuration {
   readonly voters: readonly MemberId[];
-  /** The voters before, while the change is under way; empty otherwise. */
+  /** The voters before, while the change is in progress; empty otherwise. */
   readonly votersOutgoing: readonly MemberId[];
   /** Members that receive the log and have no vote (4.2.1). */
   readonly learners: readonly MemberId[];
@@ -30,7 +30,7 @@ export const EMPTY_CONFIGURATION: Configuration = {
   autoLeave: false,
 };
 
-/** The configuration of these voters and learners, with no change under way. */
+/** The configuration of these voters and learners, with no change in progress. */
 export function configurationOf(voters: readonly MemberId[], learners: readonly MemberId[] = []): Configuration {
   return { ...EMPTY_CONFIGURATION, voters: [...voters].sort(), learners: [...learners].sort() };
 }

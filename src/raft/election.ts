@@ -5,9 +5,9 @@
  *        ^                       |                                    |
  *        +-----------------------+------- rejected, or a leader -------+
  *
- * A pre-vote changes nothing on any member. So a member that was cut off cannot raise the term by campaigning alone. A
- * voter that hears from a leader ignores both kinds of request, unless the leader itself has asked for the election
- * (transfer).
+ * A pre-vote changes nothing on any member. So a member that was partitioned cannot raise the term by campaigning
+ * alone. A voter that hears from a leader ignores both kinds of request, unless the leader itself has requested the
+ * election (transfer).
  *
  * The election timeout is long because silence proves little. A leader whose process has ended shows more: its
  * connections close. If it has also missed a heartbeat, its followers stop waiting for it (giveUpOnLeader).
@@ -23,7 +23,7 @@ import type { RaftState } from './state.ts';
 /** The first tick may come right after the leader's message. Only the second shows that a heartbeat is missing. */
 const SILENT_HEARTBEATS = 2;
 /** The ticks of two members differ by up to one. Campaigns that are two apart do not split the vote. */
-const TURN_TICKS = 2;
+const CAMPAIGN_GAP_TICKS = 2;
 
 /**
  * Called at each tick while the leader is down. Ends its lease, and brings the campaign forward. The voters campaign in
@@ -38,7 +38,7 @@ export function giveUpOnLeader(state: RaftState): void {
   const { electionTicks, heartbeatTicks } = state.limits;
   if (!state.holdsLease || state.electionElapsed < SILENT_HEARTBEATS * heartbeatTicks) return;
   const before = otherVoters(state).filter((id) => id < state.id && !state.down.has(id));
-  const ticksLeft = Math.min(1 + TURN_TICKS * before.length, state.electionTimeout - state.electionElapsed);
+  const ticksLeft = Math.min(1 + CAMPAIGN_GAP_TICKS * before.length, state.electionTimeout - state.electionElapsed);
   state.electionElapsed = electionTicks;
   state.electionTimeout = electionTicks + ticksLeft;
 }
@@ -88,7 +88,7 @@ export function ignoresVote(state: RaftState, message: MessageOf<'requestVote' |
 }
 
 /**
- * Every member answers, even if its configuration does not have the candidate: the candidate may have a newer one
+ * Every member responds, even if its configuration does not have the candidate: the candidate may have a newer one
  * (4.2.2).
  */
 export function onRequestVote(state: RaftState, message: MessageOf<'requestVote' | 'requestPreVote'>): void {
@@ -115,13 +115,13 @@ export function onRequestVoteResponse(
   message: MessageOf<'requestVoteResponse' | 'requestPreVoteResponse'>,
 ): void {
   const { standing } = state;
-  const asked = message.kind === 'requestPreVoteResponse' ? 'preCandidate' : 'candidate';
-  if (standing.role !== asked) return;
+  const expectedRole = message.kind === 'requestPreVoteResponse' ? 'preCandidate' : 'candidate';
+  if (standing.role !== expectedRole) return;
   // A granted pre-vote is valid for one coming term. One from an earlier campaign is ignored.
-  if (asked === 'preCandidate' && message.granted && message.term !== state.term + 1) return;
+  if (expectedRole === 'preCandidate' && message.granted && message.term !== state.term + 1) return;
   if (!standing.votes.has(message.from)) standing.votes.set(message.from, message.granted);
-  // The own vote is on disk. The time for the others' answers begins here, however slow the disk was.
-  if (asked === 'candidate' && message.from === state.id) state.electionElapsed = 0;
+  // The own vote is on disk. The time for the others' responses begins here, however slow the disk was.
+  if (expectedRole === 'candidate' && message.from === state.id) state.electionElapsed = 0;
   decide(state);
 }
 

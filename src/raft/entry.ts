@@ -12,7 +12,7 @@
 import { type Bytes, InvariantError } from '../base/index.ts';
 import type { Configuration } from './configuration.ts';
 
-/** A place in the log. The same index with another term is another entry. */
+/** A position in the log. The same index with another term is another entry. */
 export interface Position {
   readonly index: number;
   readonly term: number;

@@ -1,7 +1,7 @@
 /**
  * The window of a pipeline: append messages that went to one follower and are not acknowledged yet (thesis 10.2.1).
  *
- * The leader does not wait for an answer before it sends the next message; the window says how far it may run ahead.
+ * The leader does not wait for a response before it sends the next message; the window says how far it may run ahead.
  *
  *     sent, last index  12 | 15 | 19 |        acknowledged 15  ->  19 |
  *
@@ -64,7 +64,7 @@ export class Inflight {
     if (count > 0) this.#sent.splice(0, count);
   }
 
-  /** Makes room for one message: the acknowledgement of the oldest may have been lost. */
+  /** Makes space for one message: the acknowledgement of the oldest may have been lost. */
   freeOldest(): void {
     const oldest = this.#sent[0];
     if (oldest !== undefined) this.freeTo(oldest.lastIndex);

@@ -8,7 +8,7 @@ export interface Limits {
   readonly heartbeatTicks: number;
   /** Entries in one append message. One entry may be larger, alone in its message. */
   readonly appendBytesMax: number;
-  /** Unacknowledged append messages to one follower. When reached, the leader waits for an answer. */
+  /** Unacknowledged append messages to one follower. When reached, the leader waits for a response. */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
   /**
@@ -26,9 +26,9 @@ export interface Limits {
   readonly committedBytesMax: number;
   /** Entries handed out and not reported as applied. When reached, no more are handed out. */
   readonly applyingBytesMax: number;
-  /** Reads waiting at the leader, or for the leader's answer. When reached, further ones are rejected. */
+  /** Reads waiting at the leader, or for the leader's response. When reached, further ones are rejected. */
   readonly readsWaitingMax: number;
-  /** Forwarded proposals without an answer. When reached, further ones are rejected ('tooManyForwarded'). */
+  /** Forwarded proposals without a response. When reached, further ones are rejected ('tooManyForwarded'). */
   readonly forwardsWaitingMax: number;
 }
 

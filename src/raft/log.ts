@@ -16,8 +16,8 @@
  * applied <= applying <= commit, stable; and stable <= written <= last. Entries are applied only once they are on the
  * own disk as well, so that the state machine is never ahead of the log after a crash.
  *
- * Several writes may be under way at once. A write that is overtaken by a truncation must not make stable what replaced
- * its entries, so a truncation shortens the writes under way:
+ * Several writes may be in flight at once. A write that is overtaken by a truncation must not make stable what replaced
+ * its entries, so a truncation shortens the writes in flight:
  *
  *     write 1: up to 15      truncate from 12, append 12' 13'      write 2: up to 13'
  *     write 1 done           stable = 11, not 15
@@ -124,7 +124,7 @@ export class Log {
    *     leader    1 1 1 5 5 5 5          append after 7 (term 5). Rejected: at most 7, term at most 5 -> 6, term 3
    *     follower  1 1 1 3 3 3            Leader: at most 6, term at most 3 -> 3, term 1. The probe after 3 succeeds.
    *
-   * Entries below the offset are unknown. Then the answer is `index` itself if that is below, or else the offset.
+   * Entries below the offset are unknown. Then the result is `index` itself if that is below, or else the offset.
    */
   agreeingIndex(index: number, term: number): number {
     if (index <= this.#offset.index) return index;
@@ -166,7 +166,7 @@ export class Log {
     for (const entry of entries) this.#unstableBytes += entryBytes(entry);
   }
 
-  /** Takes away the entry at `from` and all after it, which no quorum can have. */
+  /** Truncates the entry at `from` and all after it, which no quorum can have. */
   truncate(from: number): void {
     assert(from > this.#commit, () => `entry ${from} cannot be taken back: committed up to ${this.#commit}`);
     this.#unstableBytes -= this.#bytesIn(Math.max(from, this.#stable + 1), this.lastIndex);
@@ -248,7 +248,7 @@ export class Log {
     return before;
   }
 
-  /** A snapshot takes the place of the whole log. */
+  /** A snapshot replaces the whole log. */
   restore(mark: Position): void {
     assert(mark.index > this.#commit, () => `snapshot ${mark.index} is not ahead of commit ${this.#commit}`);
     this.#entries = [];

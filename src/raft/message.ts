@@ -11,11 +11,14 @@ import type { Entry, SnapshotMark } from './entry.ts';
 import type { MemberId } from './member-id.ts';
 import type { Rejection } from './rejection.ts';
 
-/** Identifies a forwarded proposal or a read until it is answered. A restarted member begins with other tickets. */
+/**
+ * Identifies a forwarded proposal or a read until its response arrives. A restarted member begins with other request
+ * IDs.
+ */
 export type RequestId = number;
 
 /**
- * Asks for a vote (3.4), or, as a pre-vote, whether it would be given (9.6). The term of a pre-vote is the one to come.
+ * Requests a vote (3.4), or, as a pre-vote, whether it would be given (9.6). The term of a pre-vote is the one to come.
  */
 export interface RequestVote {
   readonly kind: 'requestVote' | 'requestPreVote';
@@ -25,7 +28,7 @@ export interface RequestVote {
   readonly transfer: boolean;
 }
 
-/** A granted pre-vote has the term that it was asked for; a rejection has the voter's own. */
+/** A granted pre-vote has the term of its request; a rejection has the voter's own. */
 export interface RequestVoteResponse {
   readonly kind: 'requestVoteResponse' | 'requestPreVoteResponse';
   readonly granted: boolean;
@@ -38,7 +41,7 @@ export interface AppendEntries {
   readonly prevTerm: number;
   readonly entries: readonly Entry[];
   readonly commit: number;
-  /** The message only brings the commit index. It is answered only if the logs disagree. */
+  /** The message only brings the commit index. It gets a response only if the logs disagree. */
   readonly quiet: boolean;
 }
 
@@ -62,7 +65,7 @@ export interface AppendEntriesRejected {
 }
 
 /**
- * Keeps followers from calling an election, brings the commit index as far as the follower has the log, and asks for a
+ * Keeps followers from calling an election, brings the commit index as far as the follower has the log, and requests a
  * confirmation of `round` (6.4).
  */
 export interface Heartbeat {
@@ -87,13 +90,13 @@ export interface TimeoutNow {
   readonly kind: 'timeoutNow';
 }
 
-/** Asks the leader to hand over to `target`. */
+/** Asks the leader to transfer leadership to `target`. */
 export interface TransferLeadership {
   readonly kind: 'transferLeadership';
   readonly target: MemberId;
 }
 
-/** The content of an entry that a member asks for. */
+/** The content of an entry that a member requests. */
 export type Proposal =
   | { readonly kind: 'normal'; readonly data: Bytes }
   | { readonly kind: 'configuration'; readonly change: ConfigurationChange; readonly data: Bytes };

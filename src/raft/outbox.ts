@@ -1,5 +1,5 @@
 /**
- * Outgoing messages, and the rule of durability (thesis 3.8): a server writes to disk before it answers.
+ * Outgoing messages, and the rule of durability (thesis 3.8): a server writes to disk before it responds.
  *
  * Some messages promise something about this member's disk: a granted vote, a request for votes, an accepted append.
  * They wait until every write that was due at that time is on disk. Others are sent at once, above all appends, so that
@@ -20,7 +20,7 @@ import type { Message } from './message.ts';
 
 interface BlockedMessage {
   readonly message: Message;
-  /** The write it waits for; undefined while that write is still being gathered. */
+  /** The write it waits for; undefined while that write is still being batched. */
   write: number | undefined;
 }
 

@@ -10,8 +10,8 @@
  *          +--------------------------+            +------------------------------+
  *                   accepted                           sent or failed; or accepted
  *
- * - probe: the leader looks for the place where the logs agree. One message at a time; the next after an answer or, in
- *   case it was lost, after the next heartbeat's answer.
+ * - probe: the leader looks for the index where the logs agree. One message at a time; the next after a response or, in
+ *   case it was lost, after the next heartbeat's response.
  * - replicate: the logs agree. Messages follow each other without waiting, as far as the window allows.
  * - snapshot: the member is so far behind that the entries are gone. Nothing is sent until the snapshot has come
  *   through.
@@ -28,13 +28,13 @@ export class Progress {
   state: ProgressState = 'probe';
   /** In probe: a message is on its way and nothing more goes out until something comes back. */
   waiting = false;
-  /** A message is owed even if there is nothing new to say: its answer will show whether something was lost. */
+  /** A message is owed even if there is nothing new to say: its response will show whether something was lost. */
   owed = false;
   /** The last commit index that an append has brought to the member. */
   commitSent = 0;
-  /** Its last answer was patient, and it has asked for nothing since. */
+  /** Its last response allowed a lazy commit, and it has requested nothing since. */
   lazyCommit = false;
-  /** Whether it was heard of since the last check of the quorum. True for a new member. */
+  /** Whether it was heard from since the last check of the quorum. True for a new member. */
   active = true;
   /**
    * The member was removed. It still receives the log for a while, so that it learns of its removal, and counts for
@@ -94,7 +94,7 @@ export class Progress {
 
   /** The member has everything up to `index`. Returns whether that is news. */
   accepted(index: number): boolean {
-    // An answer without news still ends a probe: the logs agree up to match.
+    // A response without progress still ends a probe: the logs agree up to match.
     if (index < this.match || (index === this.match && this.state !== 'probe')) return false;
     this.match = index;
     switch (this.state) {
@@ -124,8 +124,8 @@ export class Progress {
     }
   }
 
-  /** The member has answered a heartbeat. `behind`: it may lack a part of the log. */
-  answered(behind: boolean): void {
+  /** The member has responded to a heartbeat. `behind`: it may lack a part of the log. */
+  onHeartbeatResponse(behind: boolean): void {
     this.active = true;
     this.waiting = false;
     if (!behind) return;

@@ -2,7 +2,7 @@
  * How an entry gets into the log (thesis 3.5, 6.2): the leader appends or rejects it; another member forwards it.
  *
  *     propose -> appended at (index, term)   it will be applied there, or an entry of a later term in its place
- *             -> forwarded, ticket           Ready.proposals has the leader's answer, or says that it is unknown
+ *             -> forwarded, request ID       Ready.proposals has the leader's verdict, or says that it is unknown
  *             -> rejected                     it is in no log and never will be
  */
 
@@ -20,14 +20,14 @@ export type ProposeResult = LeaderVerdict | { readonly kind: 'forwarded'; readon
 /** A learner may become a voter when it has this share of the leader's log. */
 const READY_FRACTION = 0.9;
 
-const refused = (reason: Rejection): LeaderVerdict => ({ kind: 'refused', reason });
+const rejected = (reason: Rejection): LeaderVerdict => ({ kind: 'refused', reason });
 
 /** Proposes on this member, whatever its role. A change of configuration must be alone. */
 export function propose(state: RaftState, proposals: readonly Proposal[]): ProposeResult {
   const { standing, leader } = state;
   if (standing.role === 'leader') return proposeAsLeader(state, standing, proposals);
-  if (leader === undefined) return refused('noLeader');
-  if (state.forwardedProposals.size >= state.limits.forwardsWaitingMax) return refused('tooManyForwarded');
+  if (leader === undefined) return rejected('noLeader');
+  if (state.forwardedProposals.size >= state.limits.forwardsWaitingMax) return rejected('tooManyForwarded');
   const requestId = state.nextRequestId();
   state.noteForwarded(state.forwardedProposals, requestId);
   state.send(leader, { kind: 'propose', requestId, proposals });
@@ -43,7 +43,7 @@ export function onPropose(state: RaftState, message: MessageOf<'propose'>): void
   const { standing, term } = state;
   const isMeant = standing.role === 'leader' && message.term === term;
   if (isMeant) hurry(standing, message.from);
-  const answer = isMeant ? proposeAsLeader(state, standing, message.proposals) : refused('noLeader');
+  const answer = isMeant ? proposeAsLeader(state, standing, message.proposals) : rejected('noLeader');
   state.send(message.from, { kind: 'proposeResponse', requestId: message.requestId, answer });
 }
 
@@ -53,23 +53,23 @@ export function onProposeResponse(state: RaftState, message: MessageOf<'proposeR
 }
 
 function proposeAsLeader(state: RaftState, leadership: Leadership, proposals: readonly Proposal[]): LeaderVerdict {
-  if (leadership.transfer !== undefined) return refused('transferring');
+  if (leadership.transfer !== undefined) return rejected('transferring');
   const contents: EntryContent[] = [];
   for (const proposal of proposals) {
     if (proposal.kind === 'normal') {
       contents.push(proposal);
       continue;
     }
-    if (proposals.length > 1) return refused('invalidChange');
+    if (proposals.length > 1) return rejected('invalidChange');
     const { configurations, log } = state;
-    if (configurations.latestIndex > log.applied || !state.hasCommittedInTerm) return refused('changePending');
+    if (configurations.latestIndex > log.applied || !state.hasCommittedInTerm) return rejected('changePending');
     const after = configurationAfter(state.configuration, proposal.change);
-    if (!after.ok) return refused(after.reason);
-    if (promotesLaggard(state, leadership, proposal.change)) return refused('learnerBehind');
-    if (losesMajority(state, leadership, after.configuration)) return refused('changePending');
+    if (!after.ok) return rejected(after.reason);
+    if (promotesLaggard(state, leadership, proposal.change)) return rejected('learnerBehind');
+    if (losesMajority(state, leadership, after.configuration)) return rejected('changePending');
     contents.push({ kind: 'configuration', configuration: after.configuration, data: proposal.data });
   }
-  if (exceedsUncommitted(state, leadership, proposals)) return refused('tooManyUncommitted');
+  if (exceedsUncommitted(state, leadership, proposals)) return rejected('tooManyUncommitted');
   return { kind: 'appended', index: appendOwn(state, leadership, contents), term: state.term };
 }
 
@@ -90,12 +90,12 @@ function promotesLaggard(state: RaftState, leadership: Leadership, change: Confi
 /**
  * Whether nothing more could be committed after the change, not even the way back: a new voter has not started, and
  * another may hang with its connections open. Just after a check of the quorum, a voter that is there may not have been
- * heard of again, so the change must be proposed again. A cluster of one may grow.
+ * heard from again, so the change must be proposed again. A cluster of one may grow.
  */
 function losesMajority(state: RaftState, leadership: Leadership, { voters }: Configuration): boolean {
   if (!state.keepsMajority || state.configuration.voters.length === 1) return false;
-  const heard = voters.filter((id) => id === state.id || leadership.progress.get(id)?.active === true);
-  return heard.length < majority(voters.length);
+  const received = voters.filter((id) => id === state.id || leadership.progress.get(id)?.active === true);
+  return received.length < majority(voters.length);
 }
 
 /** If nothing is uncommitted, a proposal of any size is accepted. Otherwise a large one never would be. */

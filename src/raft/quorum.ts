@@ -6,14 +6,14 @@
  *     voter    a  b  c  d  e          sorted   2  4 [5] 7  9
  *     index    5  9  2  7  4                   three of five (c e a | a d b ...) reach at least 5
  *
- * In a joint configuration it is the smaller of the two answers. A set without voters decides nothing and hinders
- * nothing: its answer is the neutral one (infinity, won), so that a configuration that is not joint needs no case of
+ * In a joint configuration it is the smaller of the two results. A set without voters decides nothing and hinders
+ * nothing: its result is the neutral one (infinity, won), so that a configuration that is not joint needs no case of
  * its own.
  */
 
 import type { MemberId } from './member-id.ts';
 
-/** Two sets of voters that must agree; the second is empty unless a change is under way. A Configuration is one. */
+/** Two sets of voters that must agree; the second is empty unless a change is in progress. A Configuration is one. */
 export interface Voters {
   readonly voters: readonly MemberId[];
   readonly votersOutgoing: readonly MemberId[];
@@ -54,7 +54,7 @@ function majorityVote(voters: readonly MemberId[], voteOf: (id: MemberId) => boo
   return granted + open >= needed ? 'pending' : 'lost';
 }
 
-/** What came of a vote so far. `voteOf` is undefined for those who have not answered. */
+/** What came of a vote so far. `voteOf` is undefined for those who have not responded. */
 export function voteResult(voters: Voters, voteOf: (id: MemberId) => boolean | undefined): VoteResult {
   const incoming = majorityVote(voters.voters, voteOf);
   const outgoing = majorityVote(voters.votersOutgoing, voteOf);

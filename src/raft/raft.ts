@@ -10,7 +10,7 @@
  *     3.8, 10.2.1          ready.ts, outbox.ts          6.4             read-index.ts
  *     3.10                 transfer.ts
  *
- * This file is the dispatcher: it compares terms, passes each message to its part, and gathers the Ready. All methods
+ * This file is the dispatcher: it compares terms, passes each message to its part, and assembles the Ready. All methods
  * are synchronous. They throw InvariantError if this member or another one has broken the protocol; the owner must stop
  * then.
  */
@@ -144,7 +144,7 @@ export class Raft {
 
   /**
    * How many ticks in a row change nothing but the time, if nothing else comes: none unless this is a follower that
-   * hears its leader and asks it for nothing.
+   * hears from its leader and asks it for nothing.
    */
   get idleTicks(): number {
     const { electionElapsed, forwardedProposals, forwardedReads, leader, limits, standing } = this.#state;
@@ -179,8 +179,8 @@ export class Raft {
   }
 
   /**
-   * Asks for a read index (6.4). The answer is in Ready.reads, under this ticket. Undefined: rejected, because there is
-   * no leader or too many reads wait.
+   * Requests a read index (6.4). The response is in Ready.reads, under this request ID. Undefined: rejected, because
+   * there is no leader or too many reads wait.
    */
   readIndex(): RequestId | undefined {
     const state = this.#state;
@@ -218,7 +218,7 @@ export class Raft {
   persisted(number: number): void {
     assert(
       number > this.#persistedNumber && number <= this.#writeNumber,
-      () => `write ${number} is not under way (${this.#persistedNumber} to ${this.#writeNumber})`,
+      () => `write ${number} is not in flight (${this.#persistedNumber} to ${this.#writeNumber})`,
     );
     this.#persistedNumber = number;
     this.#state.log.writesDone(number);
@@ -236,7 +236,7 @@ export class Raft {
     return standing.role === 'leader' && owesCommit(this.#state, standing);
   }
 
-  /** Lets every member hear of the commits up to `index`. */
+  /** Lets every member learn of the commits up to `index`. */
   sendCommit(index: number): void {
     const { standing } = this.#state;
     if (standing.role === 'leader') standing.commitDue = index;
@@ -279,8 +279,8 @@ export class Raft {
   // ---- What comes out ----
 
   /**
-   * Makes the messages that are sent once for a whole turn, such as the appends for everything proposed in it. Returns
-   * whether there is anything to do: ready() then has it.
+   * Makes the messages that are sent once for a whole event-loop iteration, such as the appends for everything proposed
+   * in it. Returns whether there is anything to do: ready() then has it.
    */
   gather(): boolean {
     this.#gather();
@@ -364,7 +364,7 @@ export class Raft {
   }
 
   /**
-   * Handles a message of an earlier term. The sender is told the current term if it has to step down or catch up.
+   * Handles a message of an earlier term. The sender is sent the current term if it has to step down or catch up.
    * Requests that only need a leader are still valid. Returns whether the message is done with.
    */
   #rejectsStale(message: Message): boolean {
@@ -462,7 +462,7 @@ export class Raft {
   #takeRead({ from, requestId }: MessageOf<'readIndex'>): void {
     const { standing } = this.#state;
     if (standing.role === 'leader' && standing.reads.add({ from, requestId })) return;
-    this.#state.answerRead(from, requestId, undefined);
+    this.#state.respondToRead(from, requestId, undefined);
   }
 
   /** The leader of this term has sent a message. */
@@ -479,8 +479,8 @@ export class Raft {
   }
 
   /**
-   * The work that is done once for a whole turn: appends, read rounds, the end of a transfer, and the writes that held
-   * messages wait for.
+   * The work that is done once for a whole event-loop iteration: appends, read rounds, the end of a transfer, and the
+   * writes that held messages wait for.
    */
   #gather(): void {
     const state = this.#state;
@@ -489,7 +489,7 @@ export class Raft {
       offerLeadership(state, state.standing);
     }
     if (state.outbox.hasUntagged && !this.#hasWrite()) {
-      // They wait for the writes under way, if there are any.
+      // They wait for the writes in flight, if there are any.
       state.outbox.tag(this.#writeNumber);
       this.#release();
     }

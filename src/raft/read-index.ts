@@ -2,11 +2,11 @@
  * Reads without log entries (thesis 6.4). The leader notes its commit index and confirms by a round of heartbeats that
  * it still leads. Then the read may be served on any member that has applied this index.
  *
- * One round serves every waiting read. Rounds are numbered. Each heartbeat has the newest number, and each answer
+ * One round serves every waiting read. Rounds are numbered. Each heartbeat has the newest number, and each response
  * repeats it:
  *
  *     reads a b c -> round 7, at commit 120         reads d e arrive meanwhile and wait
- *     answers: voter 2 says 7, voter 3 says 6       a quorum has confirmed 7: a b c get 120
+ *     responses: voter 2 says 7, voter 3 says 6     a quorum has confirmed 7: a b c get 120
  *     reads d e   -> round 8, at commit 125 ...
  *
  * The round that a quorum has confirmed is computed like the index that a quorum has reached (quorum.ts). After a lost
@@ -35,7 +35,7 @@ export class ReadRounds {
   #round = 0;
   /** Reads that are not in a round yet. */
   #waiting: WaitingRead[] = [];
-  /** Under way, oldest first. */
+  /** In progress, oldest first. */
   #begun: ReadBatch[] = [];
   /** The newest round that each member has confirmed. */
   readonly #confirmed = new Map<MemberId, number>();
@@ -74,7 +74,7 @@ export class ReadRounds {
     this.confirm(leader, this.#round);
   }
 
-  /** `id` has answered a heartbeat of this round: it knew of no later leader then. */
+  /** `id` has responded to a heartbeat of this round: it knew of no later leader then. */
   confirm(id: MemberId, round: number): void {
     this.#confirmed.set(id, Math.max(round, this.#confirmed.get(id) ?? 0));
   }

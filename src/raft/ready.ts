@@ -9,13 +9,13 @@
  *                                         apply ready.committed in order, raft.appliedTo(index)
  *                                         pass on ready.reads and ready.proposals
  *
- * Only writes wait for the disk. They are numbered and done in this order. Any number may be under way, and the owner
+ * Only writes wait for the disk. They are numbered and done in this order. Any number may be in progress, and the owner
  * may sync several at once and report the last one. The core holds back messages that must not be sent before a write
  * is done (outbox.ts), and returns them in a later Ready. So a leader sends its appends during its own write, and
  * counts itself for the commit only when that write is done (thesis 10.2.1).
  *
  *     leader      propose x -> ready {write 1: x, messages: append x to 2, 3}
- *                 2 and 3 answer -> commit x (a majority without the leader itself: safe)
+ *                 2 and 3 accept -> commit x (a majority without the leader itself: safe)
  *                 persisted(1)   -> ready {committed: x}                 applied only once it is on this disk too
  */
 
@@ -77,7 +77,7 @@ export interface ReadOutcome {
 }
 
 /**
- * The result of a forwarded proposal. Unknown: the leader has changed or has not answered, and the proposal may be in
+ * The result of a forwarded proposal. Unknown: the leader has changed or has not responded, and the proposal may be in
  * the log.
  */
 export interface ForwardOutcome {
@@ -115,7 +115,7 @@ export interface MemberProgress {
   readonly state: ProgressState;
   readonly match: number;
   readonly next: number;
-  /** Heard of since the last check of the quorum. */
+  /** Heard from since the last check of the quorum. */
   readonly active: boolean;
   readonly inflightMessages: number;
   readonly inflightBytes: number;

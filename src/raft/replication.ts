@@ -2,7 +2,7 @@
  * The leader's work: sends its log to the others (thesis 3.5) and advances the commit index (3.6.2).
  *
  * Nothing is sent at once. `replicate` runs before each Ready and sends each member what it lacks. So the proposals of
- * a whole turn are sent in one message, together with the commit index.
+ * a whole event-loop iteration are sent in one message, together with the commit index.
  *
  * Only entries of the leader's own term are committed by counting (figure 3.7, which is figure 8 of the short paper).
  * An entry of an earlier term that is on a majority can still be overwritten by a leader that never saw it.
@@ -111,12 +111,13 @@ export function onHeartbeatResponse(
 ): void {
   const progress = leadership.progress.get(message.from);
   if (progress === undefined) return;
-  progress.answered(progress.match < state.log.lastIndex);
+  progress.onHeartbeatResponse(progress.match < state.log.lastIndex);
   leadership.reads.confirm(message.from, message.round);
 }
 
 /**
- * The result of sending a snapshot. In both cases the member is probed at the latest when it next answers a heartbeat.
+ * The result of sending a snapshot. In both cases the member is probed at the latest when it next responds to a
+ * heartbeat.
  */
 export function onSnapshotReport(leadership: Leadership, to: MemberId, arrived: boolean): void {
   const progress = leadership.progress.get(to);
@@ -145,7 +146,7 @@ export function replicate(state: RaftState, leadership: Leadership): void {
   for (const batch of reads.takeConfirmed(state.configuration)) {
     for (const { from, requestId } of batch.reads) {
       hurry(leadership, from);
-      state.answerRead(from, requestId, batch.index);
+      state.respondToRead(from, requestId, batch.index);
     }
   }
   for (const [id, progress] of leadership.progress) {
@@ -160,7 +161,7 @@ export function hurry(leadership: Leadership, id: MemberId): void {
   if (progress !== undefined) progress.lazyCommit = false;
 }
 
-/** Whether the last commit is kept from patient members. */
+/** Whether the last commit is withheld from members that allow a lazy commit. */
 export function owesCommit({ id, log }: RaftState, leadership: Leadership): boolean {
   if (leadership.commitDue >= log.commit) return false;
   for (const [member, { lazyCommit, commitSent }] of leadership.progress) {
@@ -169,7 +170,7 @@ export function owesCommit({ id, log }: RaftState, leadership: Leadership): bool
   return false;
 }
 
-/** The commit index alone is sent only if the member has not heard of `commitDue`. */
+/** The commit index alone is sent only if the member does not know `commitDue`. */
 function sendAppends(state: RaftState, id: MemberId, progress: Progress, commitDue: number): void {
   const { log, limits } = state;
   while (!progress.paused) {
@@ -261,7 +262,7 @@ function updateMembers(state: RaftState, leadership: Leadership): void {
   const { progress } = leadership;
   const members = new Set(membersOf(configuration));
   for (const id of members) {
-    // A member that returns begins anew, because it may have lost its disk meanwhile.
+    // A member that returns starts over, because it may have lost its disk meanwhile.
     if (progress.get(id)?.departing === false) continue;
     const inflight = new Inflight(limits.inflightMessagesMax, limits.inflightBytesMax);
     const fresh = new Progress(log.lastIndex + 1, inflight);
@@ -275,7 +276,7 @@ function updateMembers(state: RaftState, leadership: Leadership): void {
 }
 
 /**
- * Once in an election timeout: whether a quorum was heard of since the last check (6.2), and whether the own disk has
+ * Once in an election timeout: whether a quorum was heard from since the last check (6.2), and whether the own disk has
  * what the others had committed by then. A leader whose disk hangs would be heard and serve nobody: it applies nothing,
  * and its log grows in memory. Also drops removed members.
  */

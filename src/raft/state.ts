@@ -33,16 +33,16 @@ export interface Leadership {
   transfer: Transfer | undefined;
   /** The commit index when the quorum was checked last. */
   commitChecked: number;
-  /** Patient members hear of commits up to here, too, if no entries take the commit index along. */
+  /** Members that allow a lazy commit learn of commits up to here, too, if no entries take the commit index along. */
   commitDue: number;
 }
 
-/** A transfer of leadership under way (3.10). */
+/** A transfer of leadership in progress (3.10). */
 export interface Transfer {
   readonly target: MemberId;
   elapsed: number;
   /** Whether the target has been told to begin. */
-  isTold: boolean;
+  isTriggered: boolean;
 }
 
 export type Standing = { readonly role: 'follower' } | Candidacy | Leadership;
@@ -52,14 +52,14 @@ export interface RaftOptions {
   readonly id: MemberId;
   readonly limits: Limits;
   /**
-   * For election timeouts and tickets. Each member needs a seed of its own; with the same seed they would call
+   * For election timeouts and request IDs. Each member needs a seed of its own; with the same seed they would call
    * elections at the same time.
    */
   readonly prng: Prng;
   readonly stored: Stored;
   /** The last entry that the owner's state machine has applied. 0 if it is rebuilt from the snapshot and the log. */
   readonly applied: number;
-  /** Reject changes after which a majority would need voters that are not heard of. Default: false. */
+  /** Reject changes after which a majority would need voters that are not heard from. Default: false. */
   readonly keepsMajority?: boolean;
 }
 
@@ -83,8 +83,8 @@ export class RaftState {
   standing: Standing = { role: 'follower' };
 
   /**
-   * Ticks since the leader was heard of, a vote was given or a campaign begun. On a leader: since its last check of the
-   * quorum.
+   * Ticks since the leader was heard from, a vote was given or a campaign begun. On a leader: since its last check of
+   * the quorum.
    */
   electionElapsed = 0;
   /** A campaign begins after this many ticks: electionTicks and a random share of it. */
@@ -142,7 +142,7 @@ export class RaftState {
   }
 
   /**
-   * Whether a leader was heard of recently, so that no election is needed (4.2.3). A leader trusts itself, because it
+   * Whether a leader was heard from recently, so that no election is needed (4.2.3). A leader trusts itself, because it
    * checks its quorum.
    */
   get holdsLease(): boolean {
@@ -167,7 +167,7 @@ export class RaftState {
     this.setLeader(leader);
     this.resetElectionTimer();
     if (before.role !== 'leader') return;
-    for (const read of before.reads.all()) this.answerRead(read.from, read.requestId, undefined);
+    for (const read of before.reads.all()) this.respondToRead(read.from, read.requestId, undefined);
   }
 
   /** In a new term, no vote is given yet. */
@@ -213,7 +213,7 @@ export class RaftState {
     this.snapshot = mark;
   }
 
-  answerRead(to: MemberId, requestId: RequestId, index: number | undefined): void {
+  respondToRead(to: MemberId, requestId: RequestId, index: number | undefined): void {
     if (to === this.id) this.reads.push({ requestId, index });
     else this.send(to, { kind: 'readIndexResponse', requestId, index });
   }
@@ -227,7 +227,7 @@ export class RaftState {
     forwarded.set(requestId, this.#ticks);
   }
 
-  /** Gives up requests that are older than an election timeout: they or their answers were lost. Called each tick. */
+  /** Gives up requests that are older than an election timeout: they or their responses were lost. Called each tick. */
   expireForwarded(): void {
     this.#ticks++;
     this.giveUpForwarded(this.#ticks - this.limits.electionTicks);

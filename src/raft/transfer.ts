@@ -1,6 +1,6 @@
 /**
  * Leadership transfer (thesis 3.10). The leader stops accepting proposals, completes the target's log, and tells the
- * target to begin an election at once. If the target does not lead within an election timeout, the leader goes on as
+ * target to begin an election at once. If the target does not lead within an election timeout, the leader continues as
  * before.
  *
  *     leader                    target
@@ -31,20 +31,20 @@ export function beginTransfer(state: RaftState, leadership: Leadership, target: 
   if (target === state.id) return 'isLeader';
   if (!state.configuration.voters.includes(target)) return 'notVoter';
   if (leadership.transfer?.target === target) return 'begun';
-  leadership.transfer = { target, elapsed: 0, isTold: false };
+  leadership.transfer = { target, elapsed: 0, isTriggered: false };
   return 'begun';
 }
 
 /** Tells the target to begin as soon as its log is complete. Called before each Ready. */
 export function offerLeadership(state: RaftState, leadership: Leadership): void {
   const { transfer, progress } = leadership;
-  if (transfer === undefined || transfer.isTold) return;
+  if (transfer === undefined || transfer.isTriggered) return;
   if (progress.get(transfer.target)?.match !== state.log.lastIndex) return;
-  transfer.isTold = true;
+  transfer.isTriggered = true;
   state.send(transfer.target, { kind: 'timeoutNow' });
 }
 
-/** One tick of a transfer under way. */
+/** One tick of a transfer in progress. */
 export function tickTransfer(state: RaftState, leadership: Leadership): void {
   const { transfer } = leadership;
   if (transfer === undefined) return;

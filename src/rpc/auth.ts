@@ -42,7 +42,7 @@ export interface AuthOptions {
 /** Comparing takes a while, and users may change meanwhile. It is repeated at most this often. */
 const AUTHENTICATE_TRIES_MAX = 10;
 
-/** etcd's answer from a member that has only the public key. */
+/** etcd's response from a member that has only the public key. */
 const VERIFY_ONLY = { code: Status.unknown, message: 'auth: token signing attempted with verify-only key' };
 
 const ITEMS_PER_LOOK = 64;
@@ -50,7 +50,7 @@ const ITEMS_PER_LOOK = 64;
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const TOKEN_LETTERS = 16;
 
-/** Changes that are logged as received, and answered with a header. */
+/** Changes that are logged as received, and whose response is a header. */
 const CHANGES: readonly (readonly [string, Proposal['kind']])[] = [
   ['AuthEnable', 'authEnable'],
   ['AuthDisable', 'authDisable'],
@@ -210,7 +210,7 @@ class AuthService {
     return await this.#list(auth.roles(), (name) => Buffer.from(name));
   }
 
-  /** All answers with a list have it in field 2, behind the header. There may be a hundred thousand items. */
+  /** All responses with a list have it in field 2, behind the header. There may be a hundred thousand items. */
   async #list<T>(items: readonly T[], encoded: (item: T) => Bytes): Promise<Message> {
     const header = headerOf(this.#member);
     const writer = new ProtoWriter();
@@ -219,7 +219,7 @@ class AuthService {
     return writer.finish();
   }
 
-  /** Every change is answered with a header alone. */
+  /** The response to a change is only a header. */
   async #change(proposal: Proposal): Promise<Message> {
     const { revision } = outcomeOf(await this.#member.propose(proposal));
     return encodeMessage(pb.AuthEnableResponse, { header: headerFields(headerOf(this.#member, revision)) });

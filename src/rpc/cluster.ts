@@ -1,4 +1,4 @@
-/** etcdserverpb.Cluster: lists the members and changes them. Every answer has all members after the change. */
+/** etcdserverpb.Cluster: lists the members and changes them. Every response has all members after the change. */
 
 import { type Bytes, RequestError } from '../base/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
@@ -37,33 +37,33 @@ export function clusterMethods(
 async function memberList(member: Member, request: Bytes): Promise<Message> {
   const { linearizable } = decodeMessage(pb.MemberListRequest, request);
   if (linearizable) await member.readIndex();
-  return encodeMessage(pb.MemberListResponse, answer(member));
+  return encodeMessage(pb.MemberListResponse, respond(member));
 }
 
 async function memberAdd(member: Member, request: Bytes): Promise<Message> {
   const { peerURLs, isLearner } = decodeMessage(pb.MemberAddRequest, request);
   const added = await member.changes.add(checkedUrls(peerURLs), isLearner === true);
-  return encodeMessage(pb.MemberAddResponse, { ...answer(member), member: fieldsOf(added) });
+  return encodeMessage(pb.MemberAddResponse, { ...respond(member), member: fieldsOf(added) });
 }
 
 async function memberRemove(member: Member, request: Bytes): Promise<Message> {
   await member.changes.remove(uint64Of(decodeMessage(pb.MemberRemoveRequest, request).ID));
-  return encodeMessage(pb.MemberRemoveResponse, answer(member));
+  return encodeMessage(pb.MemberRemoveResponse, respond(member));
 }
 
 async function memberUpdate(member: Member, request: Bytes): Promise<Message> {
   const { ID, peerURLs } = decodeMessage(pb.MemberUpdateRequest, request);
   await member.changes.update(uint64Of(ID), checkedUrls(peerURLs));
-  return encodeMessage(pb.MemberUpdateResponse, answer(member));
+  return encodeMessage(pb.MemberUpdateResponse, respond(member));
 }
 
 async function memberPromote(member: Member, request: Bytes): Promise<Message> {
   await member.changes.promote(uint64Of(decodeMessage(pb.MemberPromoteRequest, request).ID));
-  return encodeMessage(pb.MemberPromoteResponse, answer(member));
+  return encodeMessage(pb.MemberPromoteResponse, respond(member));
 }
 
 /** Membership is not in the store, so the header has no revision, as in etcd. */
-function answer(member: Member): Readonly<Record<string, unknown>> {
+function respond(member: Member): Readonly<Record<string, unknown>> {
   return { header: headerFields(headerOf(member, 0)), members: member.members().map(fieldsOf) };
 }
 

@@ -1,12 +1,12 @@
 /**
  * Maintenance.Downgrade. In etcd it prepares a cluster for members that are one minor version older. Here that is never
- * possible: neither an older version of this server nor etcd could read the data. So the answer says so before an
+ * possible: neither an older version of this server nor etcd could read the data. So the response says so before an
  * operator stops a member for it.
  *
  *     VALIDATE, ENABLE   3.6          rejected: no older version can take over
  *                        3.5, 3.7     rejected as in etcd, which goes back one minor version at a time
  *                        abc          rejected: not a version
- *     CANCEL                          answered: no downgrade is under way
+ *     CANCEL                          rejected: no downgrade is in progress
  */
 
 import { type Bytes, CLUSTER_VERSION, RequestError } from '../base/index.ts';

@@ -1,4 +1,4 @@
-/** The header at the head of every answer. */
+/** The header at the head of every response. */
 
 import type { ResponseHeader } from '../codec/index.ts';
 import type { StoreReader } from '../node/index.ts';

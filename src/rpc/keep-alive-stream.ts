@@ -1,9 +1,9 @@
 /**
  * A LeaseKeepAlive stream. It is served in rounds: requests that arrive during a round form the next one. So one
- * question to the leader renews many leases, whether they come from a thousand clients or from one client with a
+ * request to the leader renews many leases, whether they come from a thousand clients or from one client with a
  * thousand leases.
  *
- *     stream     a b | c d e f | g ...        answers in this order
+ *     stream     a b | c d e f | g ...        responses in this order
  *     leader     a b ->        <- 60 60
  *                      c d e f ->      <- 60 0 60 60
  */
@@ -92,25 +92,25 @@ export class KeepAliveStream {
   }
 
   async #round(): Promise<void> {
-    // Requests that arrive in this turn join the round.
+    // Requests that arrive in this event-loop iteration join the round.
     await nextTick(this.#clock);
     const asked = this.#waiting.splice(0, ROUND_LEASES_MAX);
     if (this.#isPaused && this.#waiting.length < WAITING_MAX / 2) {
       this.#isPaused = false;
       this.#stream.resume();
     }
-    const refused = this.#firstRefused(asked);
-    const ids = refused === undefined ? asked : asked.slice(0, refused);
+    const rejected = this.#firstRefused(asked);
+    const ids = rejected === undefined ? asked : asked.slice(0, rejected);
     const ttls = ids.length === 0 ? [] : await this.#member.leases.renew(ids);
     const header = headerOf(this.#member);
     const slices = new Slices(this.#clock);
     for (const [i, id] of ids.entries()) {
       if (this.#isOver) return;
-      const answer = encodeLeaseResponse(header, id, ttls[i] ?? 0);
-      if (!this.#stream.write(answer)) await new Promise<void>((resolve) => (this.#writable = resolve));
+      const response = encodeLeaseResponse(header, id, ttls[i] ?? 0);
+      if (!this.#stream.write(response)) await new Promise<void>((resolve) => (this.#writable = resolve));
       if (slices.isOver) await slices.next();
     }
-    if (refused !== undefined) throw new RequestError('permissionDenied');
+    if (rejected !== undefined) throw new RequestError('permissionDenied');
   }
 
   /**
@@ -124,8 +124,8 @@ export class KeepAliveStream {
     this.#callers.userOf(this.#call);
     const user = (this.#user ??= this.#callers.of(this.#call).username);
     if (user === '') throw new RequestError('userEmpty');
-    const refused = ids.findIndex((id) => !auth.allowsKeys(user, 'write', leases.keysOf(id)));
-    return refused < 0 ? undefined : refused;
+    const rejected = ids.findIndex((id) => !auth.allowsKeys(user, 'write', leases.keysOf(id)));
+    return rejected < 0 ? undefined : rejected;
   }
 
   #go(): void {

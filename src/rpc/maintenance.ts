@@ -74,21 +74,21 @@ async function hashKv(member: StoreReader, request: Bytes): Promise<Message> {
 }
 
 /**
- * etcd hashes its whole database file, which differs between members anyway. Here there is no such file; the answer is
- * the store's hash.
+ * etcd hashes its whole database file, which differs between members anyway. Here there is no such file; the response
+ * is the store's hash.
  */
 async function hash(member: StoreReader): Promise<Message> {
   const at = await member.hashKv(0);
   return encodeMessage(pb.HashResponse, { header: headerFields(headerOf(member)), hash: at.hash });
 }
 
-/** The answer is empty, as etcd's is. */
+/** The response is empty, as etcd's is. */
 async function defragment(member: StoreReader): Promise<Message> {
   await member.defragment();
   return EMPTY_BYTES;
 }
 
-/** The answer has no header, as etcd's has none. */
+/** The response has no header, as etcd's has none. */
 async function moveLeader(member: Member, request: Bytes): Promise<Message> {
   const { targetID } = decodeMessage(pb.MoveLeaderRequest, request);
   await member.changes.moveLeader(uint64Of(targetID));

@@ -9,7 +9,7 @@ import { encodeMessage, headerFields } from './message.ts';
 
 export function status(member: StoreReader): Message {
   const now = member.status();
-  // The trailing space is part of protobuf's text format, and so of etcd's answer.
+  // The trailing space is part of protobuf's text format, and so of etcd's response.
   const errors = now.alarms.map(({ memberId, type }) => `memberID:${memberId} alarm:${type.toUpperCase()} `);
   if (now.memory?.isFull === true) errors.push(memoryError(now.memory));
   if (now.leader === 0n) errors.unshift(ERRORS.noLeader.text);

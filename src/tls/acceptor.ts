@@ -2,11 +2,11 @@
  * The TLS end of a port. It takes raw connections and hands on those whose handshake succeeded, decrypted.
  *
  *     16 ...                     a TLS record: the handshake, then the client's certificate if one is required
- *     GET / HTTP/1.1             plain text: answered in plain text, as Go's servers do
- *     anything else              cut off
- *     (not done in 10 s)         cut off
+ *     GET / HTTP/1.1             plain text: a plaintext response, as Go's servers do
+ *     anything else              closed
+ *     (not done in 10 s)         closed
  *
- * `onRejected` is called once for each refused connection. No other connection is affected.
+ * `onRejected` is called once for each rejected connection. No other connection is affected.
  */
 
 import { constants } from 'node:crypto';
@@ -25,12 +25,12 @@ export interface RejectedConnection {
   readonly error: string;
 }
 
-export type OnRejected = (refused: RejectedConnection) => void;
+export type OnRejected = (rejected: RejectedConnection) => void;
 
 export interface TlsPolicy {
   readonly credentials: Credentials;
   readonly clock: Clock;
-  /** Whether the client must show a certificate of one of the authorities. */
+  /** Whether the client must show a certificate of one of the CAs. */
   readonly requireCertificate: boolean;
   readonly allowed: AllowedNames;
   /** A further check of a client with a good certificate: the reason to reject it, or undefined. */
@@ -41,7 +41,7 @@ export interface TlsPolicy {
 /** The type of the first record of every TLS connection: handshake. */
 export const TLS_HANDSHAKE = 0x16;
 const PLAIN_HTTP = /^(?:GET|HEAD|POST|PUT|DELETE|OPTIONS) /;
-const PLAIN_HTTP_ANSWER = 'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n';
+const PLAIN_HTTP_RESPONSE = 'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n';
 
 /** A connection during its handshake. */
 interface Handshake {
@@ -83,11 +83,11 @@ export class TlsAcceptor {
       // The certificate is foreign data, and the client may be gone by now. A client that cannot be checked is
       // rejected.
       this.#secured(connection, socket).catch((error: unknown) => {
-        this.#refuse(connection, `its certificate cannot be judged: ${messageOf(error)}`);
+        this.#reject(connection, `its certificate cannot be judged: ${messageOf(error)}`);
       });
     });
     this.#server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-      this.#refuse(this.#connectionBelow(socket), reasonOf(error));
+      this.#reject(this.#connectionBelow(socket), reasonOf(error));
     });
   }
 
@@ -98,7 +98,7 @@ export class TlsAcceptor {
     }
     const connection = connectionOf(socket);
     const limit = this.#policy.clock.after(this.#policy.handshakeMsMax ?? HANDSHAKE_MS_MAX, () =>
-      this.#refuse(connection, 'no handshake in time'),
+      this.#reject(connection, 'no handshake in time'),
     );
     this.#waiting.set(connection, { socket, address: addressOf(socket), limit });
     socket.on('error', () => socket.destroy());
@@ -142,7 +142,7 @@ export class TlsAcceptor {
   async #secured(connection: string, socket: TLSSocket): Promise<void> {
     socket.on('error', () => socket.destroy());
     const problem = this.#certificateProblem(socket) ?? (await this.#policy.objection?.(socket));
-    if (problem !== undefined) this.#refuse(connection, problem);
+    if (problem !== undefined) this.#reject(connection, problem);
     else if (this.#leave(connection) === undefined) socket.destroy();
     else this.#accepted(socket);
   }
@@ -161,7 +161,7 @@ export class TlsAcceptor {
     if (waiting === undefined) return;
     const { socket, address } = waiting;
     this.#onRejected({ address, error: 'plain text on a port that speaks TLS' });
-    if (PLAIN_HTTP.test(data.toString('latin1', 0, 8))) socket.end(PLAIN_HTTP_ANSWER, () => socket.destroy());
+    if (PLAIN_HTTP.test(data.toString('latin1', 0, 8))) socket.end(PLAIN_HTTP_RESPONSE, () => socket.destroy());
     else socket.destroy();
   }
 
@@ -175,8 +175,8 @@ export class TlsAcceptor {
     return connection;
   }
 
-  /** Called once for each refused connection. */
-  #refuse(connection: string, error: string): void {
+  /** Called once for each rejected connection. */
+  #reject(connection: string, error: string): void {
     const waiting = this.#leave(connection);
     if (waiting === undefined) return;
     waiting.socket.destroy();

@@ -21,9 +21,9 @@ export interface CredentialFiles {
   /** This side's certificate and its key: both or neither. */
   readonly cert?: FlagFile | undefined;
   readonly key?: FlagFile | undefined;
-  /** The authorities that are trusted; by default those that the system trusts. */
+  /** The CAs that are trusted; by default those that the system trusts. */
   readonly authorities?: FlagFile | undefined;
-  /** The revocation lists of these authorities. */
+  /** The revocation lists of these CAs. */
   readonly revoked?: FlagFile | undefined;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The current credentials of one side of TLS: certificate, key, authorities, revocation lists, and the versions and
+ * The current credentials of one side of TLS: certificate, key, CAs, revocation lists, and the versions and
  * ciphers that may be used. Changed files are read again before the next handshake. Open connections are not affected.
  *
  *     handshake ... handshake ... (file replaced) ... handshake: new certificate
@@ -43,7 +43,7 @@ export interface CredentialsOptions {
   readonly purpose: string;
   readonly files: CredentialFiles;
   readonly protocol: TlsProtocol;
-  /** Whether a revocation list past its date rejects all certificates of its authority. */
+  /** Whether a revocation list past its date rejects all certificates of its CA. */
   readonly needsCurrentLists?: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -108,7 +108,7 @@ export class Credentials {
     }
   }
 
-  /** The reason to reject a valid certificate of the other side, if its authority has revoked it; else undefined. */
+  /** The reason to reject a valid certificate of the other side, if its CA has revoked it; else undefined. */
   revocation(certificate: ChainedCertificate): string | undefined {
     const { clock, needsCurrentLists } = this.#options;
     return this.current.revocations.problem(certificate, clock.wall(), needsCurrentLists === true);

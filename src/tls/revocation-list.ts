@@ -1,11 +1,11 @@
 /**
- * Reads which certificates an authority has revoked (RFC 5280, section 5).
+ * Reads which certificates a CA has revoked (RFC 5280, section 5).
  *
  *     CertificateList  { TBSCertList { [version], algorithm, issuer, thisUpdate, [nextUpdate], [revoked] } ... }
  *     revoked          { serial, ... } ...
  *     Certificate      { TBSCertificate { [0 version], serial, algorithm, issuer, ... } ... }
  *
- * OpenSSL could check the lists, but it rejects every certificate when a list is past its date, or when one authority
+ * OpenSSL could check the lists, but it rejects every certificate when a list is past its date, or when one CA
  * of a chain has no list. etcd only looks up the serial number, and so does this code. The operator provides the lists,
  * so their signatures are not checked.
  */

@@ -7,7 +7,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { originOf, type RevocationList } from './revocation-list.ts';
-import { authorityOf } from './shown-chain.ts';
+import { issuerOf } from './shown-chain.ts';
 import { systemCas } from './system-cas.ts';
 
 /** A certificate with those above it, up to one that signed itself or whose issuer is unknown. */
@@ -20,18 +20,18 @@ export interface ChainedCertificate {
 const CHAIN_MAX = 100;
 
 export class Revocations {
-  /** The lists of each authority. */
+  /** The lists of each CA. */
   readonly #lists = new Map<string, RevocationList[]>();
   readonly #trusted: readonly X509Certificate[];
 
-  /** `trusted` has the authorities in PEM form; undefined if those of the system are used. */
+  /** `trusted` has the CAs in PEM form; undefined if those of the system are used. */
   constructor(lists: readonly RevocationList[], trusted?: readonly string[]) {
     this.#trusted = lists.length === 0 ? [] : (trusted?.map((pem) => new X509Certificate(pem)) ?? systemCas());
     for (const list of lists) this.#lists.set(list.issuer, [...(this.#lists.get(list.issuer) ?? []), list]);
   }
 
   /**
-   * The time from which an authority has only lists past their date, in milliseconds since 1970; Infinity for never.
+   * The time from which a CA has only lists past their date, in milliseconds since 1970; Infinity for never.
    */
   get end(): number {
     return Math.min(...Array.from(this.#lists.values(), endOf));
@@ -39,17 +39,17 @@ export class Revocations {
 
   /**
    * The reason to reject the certificate, or undefined. With `needsCurrent`, a list past its date rejects all
-   * certificates of its authority.
+   * certificates of its CA.
    */
   problem(certificate: ChainedCertificate, wallMs: number, needsCurrent: boolean): string | undefined {
     if (this.#lists.size === 0) return undefined;
     try {
       const chain = chainOf(certificate);
-      const authority = authorityOf(chain, this.#trusted, wallMs);
-      if (authority === undefined) {
+      const ca = issuerOf(chain, this.#trusted, wallMs);
+      if (ca === undefined) {
         return 'its chain has a certificate that is out of date, or not part of it, or no trusted CA file has its authority';
       }
-      chain.push({ raw: authority.raw });
+      chain.push({ raw: ca.raw });
       return this.#problem(chain, needsCurrent ? wallMs : Number.NEGATIVE_INFINITY);
     } catch (error) {
       // The certificate is foreign data. One that cannot be read cannot be looked up.

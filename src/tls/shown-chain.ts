@@ -1,17 +1,17 @@
 /**
- * Follows the chain that the other side of a connection has shown, up to a trusted authority.
+ * Follows the chain that the other side of a connection has shown, up to a trusted CA.
  *
- * Node does not tell which chain OpenSSL has verified. It links the certificates by their names, in the order in which
- * they were sent. So an expired or forged certificate could stand in the place of a revoked one of the same name.
+ * Node does not report which chain OpenSSL has verified. It links the certificates by their names, in the order in
+ * which they were sent. So an expired or forged certificate could stand in the place of a revoked one of the same name.
  */
 
 import { X509Certificate } from 'node:crypto';
 
 /**
- * The trusted authority at which the chain ends. Undefined if a certificate on the way is out of date at `wallMs`, or
+ * The trusted CA at which the chain ends. Undefined if a certificate on the way is out of date at `wallMs`, or
  * is not signed by the next one.
  */
-export function authorityOf(
+export function issuerOf(
   chain: readonly { readonly raw: Buffer }[],
   trusted: readonly X509Certificate[],
   wallMs: number,
@@ -20,8 +20,8 @@ export function authorityOf(
   for (const { raw } of chain) {
     const one = new X509Certificate(raw);
     if (below !== undefined && !(one.ca && isInDate(one, wallMs) && isSignedBy(below, one))) return undefined;
-    const authority = trusted.find((known) => known.raw.equals(raw) || isSignedBy(one, known));
-    if (authority !== undefined) return authority;
+    const ca = trusted.find((known) => known.raw.equals(raw) || isSignedBy(one, known));
+    if (ca !== undefined) return ca;
     below = one;
   }
   return undefined;

@@ -1,4 +1,4 @@
-/** The authorities that Node trusts where no file names any. */
+/** The CAs that Node trusts where no file names any. */
 
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';

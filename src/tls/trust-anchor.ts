@@ -1,11 +1,11 @@
 /**
- * Lets an authority be trusted although another one has signed its certificate. So a server can trust only the
- * authority that issues its clients' certificates, and not all that the authority above has ever signed.
+ * Lets a CA be trusted although another one has signed its certificate. So a server can trust only the
+ * CA that issues its clients' certificates, and not all that the CA above has ever signed.
  *
  *     root --signs--> issuer --signs--> client
  *                     `- trusted
  *
- * Go, and so etcd, accepts any trusted certificate as the end of a chain. OpenSSL goes on up to a certificate that
+ * Go, and so etcd, accepts any trusted certificate as the end of a chain. OpenSSL continues up to a certificate that
  * signed itself, unless the file says what the certificate is trusted for. (Node's option for this,
  * allowPartialTrustChain, has no effect on servers.)
  */

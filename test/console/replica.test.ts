@@ -77,7 +77,7 @@ describe.skipIf(!hasTools('chromium'))('the console of a replica', () => {
     },
   );
 
-  test('with auth on, visitors sign in at the cluster, and see what their roles allow', async () => {
+  test('with auth on, visitors log in at the cluster, and see what their roles allow', async () => {
     await using member = await running(watchraft, MEMBER);
     await using client = connect({ endpoints: [member.server.endpoint] });
     for (const [name, role] of [
@@ -99,7 +99,7 @@ describe.skipIf(!hasTools('chromium'))('the console of a replica', () => {
     const signIn = async (name: string): Promise<void> => {
       await page.getByLabel('Name').fill(name);
       await page.getByLabel('Password').fill(PASSWORD);
-      await page.getByRole('button', { name: 'Sign in' }).click();
+      await page.getByRole('button', { name: 'Log in' }).click();
     };
     await signIn('reader');
     await page.getByRole('treeitem', { name: '/public/' }).click();
@@ -108,7 +108,7 @@ describe.skipIf(!hasTools('chromium'))('the console of a replica', () => {
     expect(await page.getByRole('treeitem').allTextContents()).not.toContain('secret');
     await page.getByRole('link', { name: 'Watchers' }).click();
     await page.getByRole('alert').getByText('Your user may not do this').waitFor();
-    await page.getByRole('button', { name: 'Sign out' }).click();
+    await page.getByRole('button', { name: 'Log out' }).click();
     await signIn('root');
     await page.getByText('0 watchers on this member, none behind').waitFor();
     await page.getByRole('link', { name: 'Users' }).click();

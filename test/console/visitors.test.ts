@@ -30,10 +30,10 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
   const signIn = async (page: Page, name: string, password: string): Promise<void> => {
     await page.getByLabel('Name').fill(name);
     await page.getByLabel('Password').fill(password);
-    await page.getByRole('button', { name: 'Sign in' }).click();
+    await page.getByRole('button', { name: 'Log in' }).click();
   };
 
-  test('with auth on visitors sign in, and see and do what their roles allow', async () => {
+  test('with auth on visitors log in, and see and do what their roles allow', async () => {
     await using members = await Members.start(takePorts(), 1);
     const { client } = members;
     await client.put('/public/notice', 'open to all');
@@ -60,7 +60,7 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     await page.getByRole('alert').getByText('Your user may not do this').waitFor();
 
     // The next user does not find the edit of this one.
-    await page.getByRole('button', { name: 'Sign out' }).click();
+    await page.getByRole('button', { name: 'Log out' }).click();
     await signIn(page, 'root', ROOT);
     await page.getByText('Changed at revision').waitFor();
     expect(await page.getByRole('textbox', { name: 'Value' }).count()).toBe(0);
@@ -75,8 +75,8 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     await page.getByRole('tabpanel', { name: 'Value' }).getByText('not for you').waitFor();
     await page.goto(`${members.url(0)}#/keys?key=%2Fpublic%2Fnotice`);
     await page.getByRole('tabpanel', { name: 'Value' }).getByText('open to all').waitFor();
-    await page.getByRole('button', { name: 'Sign out' }).click();
-    await page.getByRole('heading', { name: 'Sign in' }).waitFor();
+    await page.getByRole('button', { name: 'Log out' }).click();
+    await page.getByRole('heading', { name: 'Log in' }).waitFor();
     expect(chromium.logThrottle).toEqual([]);
     await page.context().close();
   });

@@ -157,8 +157,8 @@ function set(place: string, key: string, flag: Flag, value: unknown, settings: S
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     const wanted = flag.choices?.join(' or ') ?? WANTED[flag.type];
-    const refused = `must be ${wanted}, not ${JSON.stringify(value)}${sizeHint(text)}`;
-    throw problem(wanted === undefined ? error.message : refused, error);
+    const rejected = `must be ${wanted}, not ${JSON.stringify(value)}${sizeHint(text)}`;
+    throw problem(wanted === undefined ? error.message : rejected, error);
   }
 }
 

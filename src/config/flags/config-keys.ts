@@ -56,7 +56,7 @@ export function flagOfKey(given: string): Flag | undefined {
   return FLAGS.get(`${prefix}${key.slice(group.length)}`);
 }
 
-/** 'dataDir (did you mean data-dir?)' for a key that is no flag. As etcd, a member goes on without such a key. */
+/** 'dataDir (did you mean data-dir?)' for a key that is no flag. As etcd, a member continues without such a key. */
 export function withMeaning(key: string): string {
   const meant = meantBy(key.slice(key.lastIndexOf('.') + 1));
   return meant === undefined ? key : `${key} (did you mean ${meant.name}?)`;

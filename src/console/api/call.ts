@@ -8,8 +8,8 @@ import { type Signal, signal } from '@preact/signals';
 /** The user of the token. */
 export const user: Signal<string> = signal('');
 
-/** Somebody must sign in before anything is shown. */
-export const needsSignIn: Signal<boolean> = signal(false);
+/** Somebody must log in before anything is shown. */
+export const needsLogIn: Signal<boolean> = signal(false);
 
 let token = '';
 
@@ -19,7 +19,7 @@ const UNAUTHENTICATED = 16;
 
 export class CallError extends Error {
   override readonly name = 'CallError';
-  /** 0: the member has not answered. */
+  /** 0: the member has not responded. */
   readonly code: number;
 
   constructor(code: number, message: string) {
@@ -28,7 +28,7 @@ export class CallError extends Error {
   }
 }
 
-const NO_ANSWER = 'This member does not answer.';
+const NO_RESPONSE = 'This member does not answer.';
 
 export async function call<T>(path: string, fields: object = {}, signal?: AbortSignal): Promise<T> {
   const response = await send(path, fields, signal);
@@ -37,7 +37,7 @@ export async function call<T>(path: string, fields: object = {}, signal?: AbortS
   throw errorOf(response, text);
 }
 
-/** The answers of a conversation, one by one, as they come. Ends when the member ends it or `signal` is aborted. */
+/** The responses of a conversation, one by one, as they come. Ends when the member ends it or `signal` is aborted. */
 export async function* converse<T>(path: string, fields: object, signal: AbortSignal): AsyncGenerator<T, void> {
   const response = await send(path, fields, signal);
   if (!response.ok || response.body === null) throw errorOf(response, await response.text());
@@ -70,7 +70,7 @@ async function send(path: string, fields: object, signal?: AbortSignal): Promise
     });
   } catch (error) {
     if (error instanceof DOMException && error.name === 'AbortError') throw error;
-    throw new CallError(0, NO_ANSWER);
+    throw new CallError(0, NO_RESPONSE);
   }
 }
 
@@ -80,29 +80,29 @@ function errorOf(response: Response, text: string): CallError {
     const { code, message } = JSON.parse(text) as { code: number; message: string };
     error = new CallError(code, message.replace(/^etcdserver: /, ''));
   }
-  if (error.code === UNAUTHENTICATED || wantsNewToken(error.message)) needsSignIn.value = true;
+  if (error.code === UNAUTHENTICATED || wantsNewToken(error.message)) needsLogIn.value = true;
   return error;
 }
 
 /** Whether a rejection says that the call had no token, or one that is of no use any more. */
 export function wantsNewToken(reason: string): boolean {
-  // A change of users or roles outdates a JWT for good. With a simple token only the call under way fails.
+  // A change of users or roles outdates a JWT for good. With a simple token only the call in flight fails.
   if (reason.endsWith('revision of auth store is old')) return token.split('.').length === 3;
   return reason.endsWith('user name is empty') || reason.endsWith('invalid auth token');
 }
 
 /** Throws CallError if name or password are wrong. */
-export async function signIn(name: string, password: string): Promise<void> {
-  const answer = await call<{ token: string }>('v3/auth/authenticate', { name, password });
-  token = answer.token;
+export async function logIn(name: string, password: string): Promise<void> {
+  const response = await call<{ token: string }>('v3/auth/authenticate', { name, password });
+  token = response.token;
   user.value = name;
-  needsSignIn.value = false;
+  needsLogIn.value = false;
 }
 
-export function signOut(): void {
+export function logOut(): void {
   token = '';
   user.value = '';
-  needsSignIn.value = true;
+  needsLogIn.value = true;
 }
 
 /** The text of an error for visitors. */

@@ -7,7 +7,7 @@ import { type Key, prefixEnd } from '../text/bytes.ts';
 import { CallError, call } from './call.ts';
 import type { Children, Header, JsonKeyValue, Leaf } from './types.ts';
 
-export interface Pair {
+export interface KeyValue {
   readonly key: Key;
   readonly value: Key;
   readonly createRevision: number;
@@ -17,7 +17,7 @@ export interface Pair {
   readonly lease: string;
 }
 
-export function pairOf(kv: JsonKeyValue): Pair {
+export function keyValueOf(kv: JsonKeyValue): KeyValue {
   return {
     key: atob(kv.key),
     value: atob(kv.value ?? ''),
@@ -28,17 +28,17 @@ export function pairOf(kv: JsonKeyValue): Pair {
   };
 }
 
-interface RangeAnswer {
+interface RangeResponse {
   readonly header?: Header;
   readonly kvs?: readonly JsonKeyValue[];
 }
 
 /** Undefined: it is not there, or was not at that revision. Rejects if that is compacted. */
-export async function read(key: Key, revision = 0, ending?: AbortSignal): Promise<Pair | undefined> {
-  // From this member's own store, so that it works while others are away.
+export async function read(key: Key, revision = 0, ending?: AbortSignal): Promise<KeyValue | undefined> {
+  // From this member's own store, so that it works while others are down.
   const fields = { key: btoa(key), serializable: true, revision: String(revision) };
-  const { kvs = [] } = await call<RangeAnswer>('v3/kv/range', fields, ending);
-  return kvs[0] === undefined ? undefined : pairOf(kvs[0]);
+  const { kvs = [] } = await call<RangeResponse>('v3/kv/range', fields, ending);
+  return kvs[0] === undefined ? undefined : keyValueOf(kvs[0]);
 }
 
 /** A page of one level of the tree, from `from` on. */
@@ -49,8 +49,8 @@ export const childrenOf = (prefix: Key, from: Key, ending?: AbortSignal): Promis
 export const FOUND_MAX: number = 50;
 
 /**
- * Keys with `text` anywhere in their names, but for those that begin with it. The member answers a search that takes
- * long in parts.
+ * Keys with `text` anywhere in their names, but for those that begin with it. The member responds to a search that
+ * takes long in parts.
  */
 export async function search(prefix: Key, text: Key, ending: AbortSignal): Promise<readonly Leaf[]> {
   const found: Leaf[] = [];
@@ -65,8 +65,8 @@ export async function search(prefix: Key, text: Key, ending: AbortSignal): Promi
 
 const OUT_OF_RANGE = 11;
 
-/** The pair as it was before its last put. It may have been created by that, or what was before is compacted. */
-export async function earlier({ key, modRevision, version }: Pair): Promise<Pair | 'created' | 'compacted'> {
+/** The key-value as it was before its last put. It may have been created by that, or what was before is compacted. */
+export async function earlier({ key, modRevision, version }: KeyValue): Promise<KeyValue | 'created' | 'compacted'> {
   if (version <= 1) return 'created';
   try {
     return (await read(key, modRevision - 1)) ?? 'created';
@@ -76,7 +76,7 @@ export async function earlier({ key, modRevision, version }: Pair): Promise<Pair
   }
 }
 
-interface TxnAnswer {
+interface TxnResponse {
   readonly header?: Header;
   readonly succeeded?: boolean;
 }
@@ -87,20 +87,20 @@ export const writes: Signal<number> = signal(0);
 /** Changes a key only if it is still at the revision that the visitor has seen; 0 for a key that did not exist. */
 async function change(key: Key, seenRevision: number, operation: object): Promise<boolean> {
   const compare = { key: btoa(key), target: 'MOD', result: 'EQUAL', mod_revision: String(seenRevision) };
-  const answer = await call<TxnAnswer>('v3/kv/txn', { compare: [compare], success: [operation] });
-  if (answer.succeeded !== true) return false;
+  const response = await call<TxnResponse>('v3/kv/txn', { compare: [compare], success: [operation] });
+  if (response.succeeded !== true) return false;
   writes.value++;
   return true;
 }
 
 /** False: somebody has changed the key, and nothing was written. Its lease stays. */
-export function put(key: Key, value: Key, seen: Pair | undefined): Promise<boolean> {
+export function put(key: Key, value: Key, seen: KeyValue | undefined): Promise<boolean> {
   const lease = seen === undefined || seen.lease === '' ? {} : { lease: seen.lease };
   return change(key, seen?.modRevision ?? 0, { request_put: { key: btoa(key), value: btoa(value), ...lease } });
 }
 
 /** False: somebody has changed the key, and it is still there. */
-export function remove(seen: Pair): Promise<boolean> {
+export function remove(seen: KeyValue): Promise<boolean> {
   return change(seen.key, seen.modRevision, { request_delete_range: { key: btoa(seen.key) } });
 }
 

@@ -4,12 +4,12 @@ import { type Signal, signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { CallError, PERMISSION_DENIED } from './call.ts';
 
-/** Whether the page is looked at: in the background it asks for nothing. */
+/** Whether the page is looked at: in the background it sends no requests. */
 export const isVisible: Signal<boolean> = signal(!document.hidden);
 document.addEventListener('visibilitychange', () => (isVisible.value = !document.hidden));
 
 export interface Polled<T> {
-  /** The last good answer. */
+  /** The last good response. */
   readonly data: T | undefined;
   /** Why there is no newer one. */
   readonly error: Error | undefined;
@@ -25,9 +25,9 @@ export function poll<T>(
 ): () => void {
   const ending = new AbortController();
   let timer: ReturnType<typeof setTimeout> | undefined;
-  let isAsking = false;
+  let isLoading = false;
   const look = async (): Promise<void> => {
-    isAsking = true;
+    isLoading = true;
     const begun = performance.now();
     try {
       const data = await ask(ending.signal);
@@ -38,14 +38,14 @@ export function poll<T>(
       const data = isForbidden ? undefined : into.value.data;
       if (!ending.signal.aborted) into.value = { data, error: error as Error };
     }
-    isAsking = false;
+    isLoading = false;
     if (!ending.signal.aborted && isVisible.value) {
       timer = setTimeout(() => void look(), Math.max(0, periodMs - (performance.now() - begun)));
     }
   };
   // Called at once, and when the page comes to the front or goes to the back.
   const unsubscribe = isVisible.subscribe((isSeen) => {
-    if (!isSeen || isAsking) return;
+    if (!isSeen || isLoading) return;
     clearTimeout(timer);
     void look();
   });
@@ -57,7 +57,7 @@ export function poll<T>(
 }
 
 /**
- * For as long as a view is there; at once when one of `inputs` changes. Until the answer comes, the last one is kept.
+ * For as long as a view is there; at once when one of `inputs` changes. Until the response comes, the last one is kept.
  */
 export function usePoll<T>(
   periodMs: number,

@@ -1,5 +1,5 @@
 /**
- * Rates, computed from counters that only grow: the difference of two answers, over the time between them on the
+ * Rates, computed from counters that only grow: the difference of two responses, over the time between them on the
  * member's own clock.
  *
  *     n1   puts 1200 at 5.0 s  ->  1350 at 6.0 s       150 a second
@@ -21,20 +21,20 @@ export interface Sample {
 }
 
 export function sampleOf(previous: Cluster, now: Cluster, time: number): Sample {
-  const pairs = now.members.flatMap(({ id, report }) => {
+  const kvs = now.members.flatMap(({ id, report }) => {
     const before = previous.members.find((member) => member.id === id)?.report;
     const isFresh = report !== undefined && before !== undefined && report.atMs > before.atMs;
     return isFresh && report.puts >= before.puts && report.ranges >= before.ranges ? [{ before, report }] : [];
   });
   const rates = (name: 'puts' | 'ranges' | 'events'): readonly number[] =>
-    pairs.map(({ before, report }) => ((report[name] - before[name]) * 1000) / (report.atMs - before.atMs));
-  const delays = pairs.map(({ before, report }) => differences(before, report)).reduce(sums, []);
+    kvs.map(({ before, report }) => ((report[name] - before[name]) * 1000) / (report.atMs - before.atMs));
+  const delays = kvs.map(({ before, report }) => differences(before, report)).reduce(sums, []);
   return {
     time,
-    // Every member applies every put, and answers its own reads.
-    puts: pairs.length === 0 ? null : Math.max(...rates('puts')),
-    reads: pairs.length === 0 ? null : rates('ranges').reduce((sum, rate) => sum + rate, 0),
-    events: pairs.length === 0 ? null : rates('events').reduce((sum, rate) => sum + rate, 0),
+    // Every member applies every put, and serves its own reads.
+    puts: kvs.length === 0 ? null : Math.max(...rates('puts')),
+    reads: kvs.length === 0 ? null : rates('ranges').reduce((sum, rate) => sum + rate, 0),
+    events: kvs.length === 0 ? null : rates('events').reduce((sum, rate) => sum + rate, 0),
     delayMedianMs: quantile(delays, now.delayBoundsMs, 0.5),
     delayHighMs: quantile(delays, now.delayBoundsMs, 0.99),
   };

@@ -1,5 +1,5 @@
 /**
- * The member's answers: those to the console's own calls, and those of etcd's JSON API that the page uses. 64-bit
+ * The member's responses: those to the console's own calls, and those of etcd's JSON API that the page uses. 64-bit
  * numbers are texts there.
  */
 
@@ -42,7 +42,7 @@ export interface Member {
 
 export interface Cluster {
   readonly clusterId: string;
-  /** Id of the member that answers. */
+  /** Id of the member that responds. */
   readonly servedBy: string;
   /** '' while there is none. */
   readonly leader: string;

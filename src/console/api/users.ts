@@ -1,4 +1,4 @@
-/** Users and roles by etcd's API: everybody may ask for himself, root for all. */
+/** Users and roles by etcd's API: every user may read its own, root all. */
 
 import { type Key, prefixEnd } from '../text/bytes.ts';
 import { call, user } from './call.ts';
@@ -13,7 +13,7 @@ export interface Permission extends KeyRange {
   readonly access: 'READ' | 'WRITE' | 'READWRITE';
 }
 
-interface RoleAnswer {
+interface RoleResponse {
   readonly perm?: readonly {
     readonly permType?: Permission['access'];
     readonly key?: string;
@@ -27,7 +27,7 @@ export async function rolesOf(name: string, signal?: AbortSignal): Promise<reado
 }
 
 export async function permissionsOf(role: string, signal?: AbortSignal): Promise<readonly Permission[]> {
-  const { perm = [] } = await call<RoleAnswer>('v3/auth/role/get', { role }, signal);
+  const { perm = [] } = await call<RoleResponse>('v3/auth/role/get', { role }, signal);
   // JSON leaves out zeros, and 0 is READ.
   return perm.map(({ permType = 'READ', key = '', range_end = '' }) => ({
     access: permType,

@@ -77,7 +77,7 @@ export function Chart({ title, times, lines, format, unit = '', highMin }: Chart
   );
 }
 
-/** Without a place: the newest that was measured, if that is not long ago. */
+/** Without a cursor: the newest that was measured, if that is not long ago. */
 function valueAt(values: readonly (number | null)[], at: number | undefined): number | null {
   if (at !== undefined) return values[at] ?? null;
   return values.slice(-5).findLast((value) => value !== null) ?? null;

@@ -10,7 +10,7 @@ export interface Column<T> {
   readonly cell: (row: T) => ComponentChildren;
   /** Numbers stand at the right, so that their digits line up. */
   readonly isNumber?: boolean;
-  /** Takes the room that the others leave. */
+  /** Takes the space that the others leave. */
   readonly isWide?: boolean;
 }
 

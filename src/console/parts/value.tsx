@@ -15,7 +15,7 @@ type Form = (typeof FORMS)[number];
 const HIDDEN = /((?![\t\r\n])[\p{Cc}\p{Bidi_Control}])/u;
 const HIDDEN_MAX = 2000;
 
-/** Characters shown before somebody asks for all of them: a browser takes long over megabytes. */
+/** Characters shown before somebody requests all of them: a browser takes long over megabytes. */
 const CHARACTERS_MAX = 100_000;
 
 function inForm(value: Key, form: Form): string | undefined {

@@ -58,7 +58,7 @@ export const escaped = (character: string): string => {
   return code < 0x100 ? `\\x${code.toString(16).padStart(2, '0')}` : `\\u${code.toString(16)}`;
 };
 
-/** For a place of one line: every character can be seen. */
+/** For a single line: every character can be seen. */
 export function shown(bytes: Key): string {
   return asText(bytes)?.replace(INVISIBLE, escaped) ?? bytes.replace(/[^ -~]/g, escaped);
 }
@@ -75,7 +75,7 @@ export function beginningOf(bytes: Key, bytesMax: number): Key {
   return /[\x80-\xbf]/.test(bytes.charAt(bytesMax)) ? beginning.replace(/[\xc2-\xf4][\x80-\xbf]{0,2}$/, '') : beginning;
 }
 
-/** Sixteen bytes a line: place, bytes, and the letters among them. */
+/** Sixteen bytes a line: offset, bytes, and the letters among them. */
 export function hexDump(bytes: Key): string {
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += 16) {

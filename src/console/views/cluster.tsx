@@ -47,15 +47,15 @@ function Health({ cluster: seen }: { readonly cluster: Cluster }) {
 function healthOf({ leader, members: all }: Cluster): readonly [tone: 'good' | 'warn' | 'bad', words: string] {
   const members = all.filter(({ role }) => role !== 'replica');
   if (members.length === 0) return ['bad', 'The cluster is out of reach: this replica shows what it has, writes fail'];
-  const away = members.filter(({ isReachable }) => !isReachable);
-  const names = away.map(nameOf).join(', ');
+  const unreachable = members.filter(({ isReachable }) => !isReachable);
+  const names = unreachable.map(nameOf).join(', ');
   const leading = members.find(({ id }) => id === leader);
   if (leading === undefined || !leading.isReachable) {
     return ['bad', `No leader: writes wait${names === '' ? '' : `. Out of reach: ${names}`}`];
   }
   const leads = `${nameOf(leading)} leads`;
   if (leading.isReachable === 'unknown') return ['good', leads];
-  if (away.length > 0) return ['warn', `${names} out of reach, ${leads}`];
+  if (unreachable.length > 0) return ['warn', `${names} out of reach, ${leads}`];
   return ['good', `${members.length === 1 ? 'The one member is' : `All ${members.length} members are`} up, ${leads}`];
 }
 
@@ -145,7 +145,7 @@ function Members({ cluster: { members, servedBy } }: { readonly cluster: Cluster
     <Table
       label="Members"
       columns={columns}
-      rows={members.toSorted((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1))}
+      rows={members.toSorted((a, b) => (indexOf(a) < indexOf(b) ? -1 : 1))}
       keyOf={({ id }) => id}
     />
   );
@@ -154,7 +154,7 @@ function Members({ cluster: { members, servedBy } }: { readonly cluster: Cluster
 const figuresOf = ({ report, follows }: Member): Member['follows'] => report ?? follows;
 
 /** Replicas behind the members. */
-const placeOf = (member: Member): string => `${member.role === 'replica' ? 1 : 0}${nameOf(member)}`;
+const indexOf = (member: Member): string => `${member.role === 'replica' ? 1 : 0}${nameOf(member)}`;
 
 function Name({ member, isServing }: { readonly member: Member; readonly isServing: boolean }) {
   const [url = ''] = member.clientUrls;

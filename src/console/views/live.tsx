@@ -5,8 +5,8 @@
 
 import { batch, type Signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { CallError, converse, needsSignIn, PERMISSION_DENIED, reasonOf, wantsNewToken } from '../api/call.ts';
-import { type Pair, pairOf, rangeFields } from '../api/keys.ts';
+import { CallError, converse, needsLogIn, PERMISSION_DENIED, reasonOf, wantsNewToken } from '../api/call.ts';
+import { type KeyValue, keyValueOf, rangeFields } from '../api/keys.ts';
 import { isVisible } from '../api/poll.ts';
 import type { Header, JsonKeyValue } from '../api/types.ts';
 import { Command, Copy, commandFor } from '../parts/copy.tsx';
@@ -20,11 +20,11 @@ import { count } from '../text/numbers.ts';
 
 /** Rows; older ones make way. */
 const EVENTS_MAX = 200;
-/** How often the page is drawn anew while events come. */
+/** How often the page is drawn again while events come. */
 const DRAWN_EVERY_MS = 150;
 const VALUE_BYTES_MAX = 300;
 
-interface WatchAnswer {
+interface WatchResponse {
   readonly header?: Header;
   readonly created?: boolean;
   readonly canceled?: boolean;
@@ -37,7 +37,7 @@ interface Change {
   /** In the order of their coming. */
   readonly number: number;
   readonly isDelete: boolean;
-  readonly pair: Pair;
+  readonly kv: KeyValue;
 }
 
 interface Watched {
@@ -106,7 +106,7 @@ function Choice({ name: key, isPrefix, from }: Watched) {
 interface StreamState {
   readonly changes: Signal<readonly Change[]>;
   readonly total: Signal<number>;
-  /** Where to go on. */
+  /** Where to continue. */
   readonly next: Signal<number>;
   readonly problem: Signal<string>;
   readonly isRunning: Signal<boolean>;
@@ -192,16 +192,16 @@ async function follow(watched: Watched, state: StreamState, signal: AbortSignal)
   const start_revision = watched.from === 0 ? {} : { start_revision: String(watched.from) };
   const request = { create_request: { ...rangeFields(watched.name, watched.isPrefix), ...start_revision } };
   try {
-    for await (const answer of converse<WatchAnswer>('v3/watch', request, signal)) {
-      if (wantsNewToken(answer.cancel_reason ?? '')) needsSignIn.value = true;
-      if (answer.canceled === true) throw cancellationOf(answer);
-      for (const { type, kv } of answer.events ?? []) {
-        waiting.push({ number: number++, isDelete: type === 'DELETE', pair: pairOf(kv) });
+    for await (const response of converse<WatchResponse>('v3/watch', request, signal)) {
+      if (wantsNewToken(response.cancel_reason ?? '')) needsLogIn.value = true;
+      if (response.canceled === true) throw cancellationOf(response);
+      for (const { type, kv } of response.events ?? []) {
+        waiting.push({ number: number++, isDelete: type === 'DELETE', kv: keyValueOf(kv) });
       }
       // While history is sent, the header is ahead of the events. It only tells where a watch from now begins.
-      const last = answer.events?.at(-1);
+      const last = response.events?.at(-1);
       if (last !== undefined) next.value = Number(last.kv.mod_revision) + 1;
-      else if (next.value === 0) next.value = Number(answer.header?.revision ?? 0) + 1;
+      else if (next.value === 0) next.value = Number(response.header?.revision ?? 0) + 1;
       if (waiting.length > EVENTS_MAX) waiting = waiting.slice(-EVENTS_MAX);
     }
     if (!signal.aborted) throw new CallError(0, 'The member has ended the watch. Go on when it is back.');
@@ -216,7 +216,7 @@ async function follow(watched: Watched, state: StreamState, signal: AbortSignal)
   }
 }
 
-function cancellationOf({ cancel_reason = '', compact_revision }: WatchAnswer): CallError {
+function cancellationOf({ cancel_reason = '', compact_revision }: WatchResponse): CallError {
   if (compact_revision !== undefined) {
     const revision = count(Number(compact_revision));
     return new CallError(0, `What was before revision ${revision} is compacted: watch from there, or from now.`);
@@ -229,7 +229,7 @@ const COLUMNS: readonly Column<Change>[] = [
   {
     name: 'Key',
     isWide: true,
-    cell: ({ pair: { key } }) => (
+    cell: ({ kv: { key } }) => (
       <a class="mono" href={linkTo('keys', { key })}>
         {brief(key)}
       </a>
@@ -237,7 +237,7 @@ const COLUMNS: readonly Column<Change>[] = [
   },
   {
     name: 'Change',
-    cell: ({ isDelete, pair: { version } }) => {
+    cell: ({ isDelete, kv: { version } }) => {
       if (isDelete) return <span class="tag bad">deleted</span>;
       return version === 1 ? <span class="tag accent">created</span> : <span class="tag">put</span>;
     },
@@ -245,8 +245,8 @@ const COLUMNS: readonly Column<Change>[] = [
   {
     name: 'Value',
     isWide: true,
-    cell: ({ pair: { value } }) =>
+    cell: ({ kv: { value } }) =>
       value !== '' && <span class="mono soft one-line">{shown(beginningOf(value, VALUE_BYTES_MAX))}</span>,
   },
-  { name: 'Revision', isNumber: true, cell: ({ pair: { modRevision } }) => count(modRevision) },
+  { name: 'Revision', isNumber: true, cell: ({ kv: { modRevision } }) => count(modRevision) },
 ];

@@ -8,7 +8,7 @@ import { Empty, Failure, Loading } from '../parts/notice.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { prefixEnd, shown } from '../text/bytes.ts';
 
-/** Asked for one by one: of more than this, the rest is left to etcdctl. */
+/** Requested one by one: of more than this, the rest is left to etcdctl. */
 const SHOWN_MAX = 100;
 
 interface User {
@@ -58,7 +58,7 @@ function NoAuth() {
   return (
     <section class="card" aria-label="Users">
       <Empty icon="users" title="Authentication is off">
-        <p>Whoever reaches a member may read and change every key. To have people sign in:</p>
+        <p>Every client may read and change every key. To have people log in:</p>
         <pre>{'etcdctl user add root\netcdctl user grant-role root root\netcdctl auth enable'}</pre>
       </Empty>
     </section>

@@ -1,5 +1,5 @@
 /**
- * Follows what applied entries change for signed-in users: tokens begin and end, and permissions change. Long-lived
+ * Follows what applied entries change for authenticated users: tokens begin and end, and permissions change. Long-lived
  * calls, above all watches, must then be checked again.
  */
 

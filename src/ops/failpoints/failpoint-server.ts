@@ -22,12 +22,12 @@ const { createServer } = process.getBuiltinModule('node:http');
 
 const BODY_BYTES_MAX = 64 * 1024;
 
-interface Answer {
+interface Reply {
   readonly status: number;
   readonly text?: string;
 }
 
-const NOT_THERE: Answer = { status: 404, text: 'failpoint: failpoint does not exist\n' };
+const NOT_THERE: Reply = { status: 404, text: 'failpoint: failpoint does not exist\n' };
 
 export class FailpointServer {
   readonly #failpoints: ArmedFailpoints;
@@ -70,12 +70,12 @@ export class FailpointServer {
     const { status, text = '' } =
       body === undefined
         ? { status: 413, text: 'too long\n' }
-        : this.#answer(request.method ?? '', (request.url ?? '/').slice(1), body);
+        : this.#reply(request.method ?? '', (request.url ?? '/').slice(1), body);
     response.writeHead(status, { 'Content-Type': 'text/plain; charset=utf-8' });
     response.end(text);
   }
 
-  #answer(method: string, path: string, body: string): Answer {
+  #reply(method: string, path: string, body: string): Reply {
     switch (method) {
       case 'GET':
         return this.#get(path);
@@ -90,7 +90,7 @@ export class FailpointServer {
     }
   }
 
-  #get(path: string): Answer {
+  #get(path: string): Reply {
     const failpoints = this.#failpoints;
     if (path === '') {
       const lines = [...FAILPOINTS].sort().map((name) => `${name}=${failpoints.terms(name)?.text ?? ''}\n`);
@@ -102,7 +102,7 @@ export class FailpointServer {
     return { status: 200, text: path === name ? `${armed?.text ?? ''}\n` : String(armed?.count ?? 0) };
   }
 
-  #put(path: string, body: string): Answer {
+  #put(path: string, body: string): Reply {
     try {
       if (path === 'failpoints') this.#failpoints.armAll(body);
       else if (ArmedFailpoints.isName(path)) this.#failpoints.arm(path, body);

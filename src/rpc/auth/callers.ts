@@ -25,7 +25,7 @@ export interface CallersOptions {
   readonly usesCertificates: boolean;
 }
 
-/** The hash tells a user from a later one of the same name, and shows a change of the password. */
+/** The hash distinguishes a user from a later one of the same name, and shows a change of the password. */
 interface Admitted {
   readonly username: string;
   readonly passwordHash: string;
@@ -42,7 +42,7 @@ export class Callers {
   }
 
   /**
-   * Prepares of(). Undefined if it can answer at once; otherwise it can when the promise resolves. Rejects if the user
+   * Prepares of(). Undefined if it can respond at once; otherwise it can when the promise resolves. Rejects if the user
    * cannot be found at the moment. A stream is always identified, because auth may be enabled while it is open.
    */
   identify(call: CallContext, isStream: boolean): Promise<void> | undefined {

@@ -3,8 +3,8 @@
  * design. A thread of its own does this, one password at a time, so that neither the event loop nor the threads that
  * write to the disk are held up.
  *
- * For an unknown user, the password is compared with a hash that fits no known password. So neither the answer nor its
- * time tells which users exist.
+ * For an unknown user, the password is compared with a hash that fits no known password. So neither the response nor
+ * its time reveals which users exist.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -36,7 +36,7 @@ type Answer = ReturnType<typeof bcryptjs.hashSync> | ReturnType<typeof bcryptjs.
 
 interface Job {
   readonly message: { readonly password: string; readonly hash?: string; readonly cost?: number };
-  readonly resolve: (answer: Answer) => void;
+  readonly resolve: (response: Answer) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -55,9 +55,9 @@ export class Passwords {
   /** Rejects with RequestError passwordTooLong, tooManyRequests. */
   async hash(password: string): Promise<string> {
     if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) throw new RequestError('passwordTooLong');
-    const answer = await this.#run({ password, cost: this.#cost });
-    if (typeof answer !== 'string') throw new Error('a password could not be hashed');
-    return answer;
+    const response = await this.#run({ password, cost: this.#cost });
+    if (typeof response !== 'string') throw new Error('a password could not be hashed');
+    return response;
   }
 
   /**
@@ -65,8 +65,8 @@ export class Passwords {
    * RequestError tooManyRequests.
    */
   async isRight(password: string, hash: string): Promise<boolean> {
-    const answer = await this.#run({ password, hash: hash === '' ? this.#unknown : hash });
-    return hash !== '' && answer === true && Buffer.byteLength(password) <= PASSWORD_BYTES_MAX;
+    const response = await this.#run({ password, hash: hash === '' ? this.#unknown : hash });
+    return hash !== '' && response === true && Buffer.byteLength(password) <= PASSWORD_BYTES_MAX;
   }
 
   /** Ends the thread. Pending jobs fail. */
@@ -96,8 +96,8 @@ export class Passwords {
     const worker = new Worker(THREAD, { eval: true, workerData: library, execArgv: [] });
     // The thread does not keep the process running.
     worker.unref();
-    worker.on('message', (answer: Answer) => {
-      this.#jobs.shift()?.resolve(answer);
+    worker.on('message', (response: Answer) => {
+      this.#jobs.shift()?.resolve(response);
       this.#next();
     });
     worker.on('error', (error) => {

@@ -6,9 +6,9 @@
  *               ?exclude=NOSPACE overlooks that alarm, and a full disk
  *     /livez    is the process of any use?           ok, or 503 and what failed
  *     /readyz   may clients be sent here?            /readyz/linearizable_read asks one check alone
- *               ?verbose tells of the good checks too, ?exclude=non_learner leaves one out
+ *               ?verbose lists the passing checks too, ?exclude=non_learner leaves one out
  *
- * A full disk does not concern /livez: the member still answers reads, and to restart it makes no room.
+ * A full disk does not concern /livez: the member still serves reads, and a restart frees no space.
  */
 
 import { type Clock, messageOf } from '../../base/index.ts';
@@ -33,11 +33,11 @@ export interface ProbeOptions {
 }
 
 /**
- * A read that takes longer has failed: orchestrators wait a few seconds for an answer, and then do not hear what is
+ * A read that takes longer has failed: orchestrators wait a few seconds for a response, and then do not hear what is
  * wrong.
  */
 const READ_WITHIN_MS = 2000;
-/** The same where a disk is known to be the cause: a log that waits for room keeps reads waiting as long. */
+/** The same where a disk is known to be the cause: a log that waits for space keeps reads waiting as long. */
 const READ_WITHOUT_DISK_WITHIN_MS = 100;
 
 /** Resolves if all is well; rejects with why not. */

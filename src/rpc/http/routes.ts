@@ -23,7 +23,7 @@ const json = (value: unknown): HttpResponse => ({
 const version: HttpHandler = () =>
   json({ etcdserver: SERVER_VERSION, etcdcluster: CLUSTER_VERSION, storage: STORAGE_VERSION });
 
-/** Nobody signs in for this page, so with auth on it names neither keys nor users. */
+/** Nobody authenticates for this page, so with auth on it names neither keys nor users. */
 function shownWatchers({ isAuthEnabled, watchers }: HttpRoutesOptions): readonly object[] {
   if (!isAuthEnabled()) return watchers();
   return watchers().map((watcher) => ({ ...watcher, range: undefined, user: undefined }));

@@ -1,6 +1,6 @@
 /**
  * Wakes a waiting call when a key that it depends on has changed. The call then reads again; the change itself is never
- * the answer. So the caller sees only what it may read, and it does not matter which changes were seen.
+ * the response. So the caller sees only what it may read, and it does not matter which changes were seen.
  */
 
 import { type KeyRange, RequestError } from '../../base/index.ts';

@@ -1,5 +1,6 @@
 /**
- * v3electionpb.Election: the candidate at the head of the line is the leader, and its key's value is what it proclaims.
+ * v3electionpb.Election: the candidate at the head of the queue is the leader, and its key's value is what it
+ * proclaims.
  */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, equalBytes, keyOf, RequestError } from '../../base/index.ts';
@@ -8,7 +9,7 @@ import type { Member } from '../../node/index.ts';
 import { type CallContext, type Message, type Method, type SendStream, Writable } from '../../wire/index.ts';
 import { headerOf } from '../header.ts';
 import { decodeMessage, encodeMessage, headerFields, int64Of } from '../message.ts';
-import { Line, type Place, type RecipeOptions } from './wait-queue.ts';
+import { type RecipeOptions, type Slot, WaitQueue } from './wait-queue.ts';
 
 export function electionMethods(member: Member, options: RecipeOptions): readonly (readonly [string, Method])[] {
   const election = new ElectionService(member, options);
@@ -37,23 +38,23 @@ class ElectionService {
     this.#options = options;
   }
 
-  /** Answers when the candidate leads. A candidate that is in the line already changes its value at once. */
+  /** Responds when the candidate leads. A candidate that is in the queue already changes its value at once. */
   async campaign(request: Bytes, call: CallContext): Promise<Message> {
     const { name, lease, value } = decodeMessage(pb.CampaignRequest, request);
-    const line = this.#line(name, call);
+    const queue = this.#queue(name, call);
     const wanted = value ?? EMPTY_BYTES;
-    const place = await line.enter(int64Of(lease), wanted);
+    const slot = await queue.enter(int64Of(lease), wanted);
     try {
-      if (place.found !== undefined && !equalBytes(place.found.value, wanted)) await line.put(place, wanted);
-      await line.turn(place);
-      const { key, createRevision, lease: session, revision } = place;
+      if (slot.found !== undefined && !equalBytes(slot.found.value, wanted)) await queue.put(slot, wanted);
+      await queue.turn(slot);
+      const { key, createRevision, lease: session, revision } = slot;
       return encodeMessage(pb.CampaignResponse, {
         // The revision of the candidacy, not of the victory, as in etcd.
         header: this.#header(revision),
         leader: { name: name ?? EMPTY_BYTES, key: bytesOf(key), rev: createRevision, lease: session },
       });
     } catch (error) {
-      await line.giveUp(place, error);
+      await queue.giveUp(slot, error);
       throw error;
     }
   }
@@ -61,16 +62,16 @@ class ElectionService {
   /** Changes the leader's value, if it still leads. */
   async proclaim(request: Bytes, call: CallContext): Promise<Message> {
     const { leader, value } = decodeMessage(pb.ProclaimRequest, request);
-    const revision = await this.#line(leader?.name, call).put(placeOf(leader), value ?? EMPTY_BYTES);
+    const revision = await this.#queue(leader?.name, call).put(slotOf(leader), value ?? EMPTY_BYTES);
     if (revision === undefined) throw new RequestError('electionNotLeader');
     return encodeMessage(pb.ProclaimResponse, { header: this.#header(revision) });
   }
 
   async leader(request: Bytes, call: CallContext): Promise<Message> {
     const { name } = decodeMessage(pb.LeaderRequest, request);
-    const { pair, revision } = await this.#line(name, call).head();
-    if (pair === undefined) throw new RequestError('electionNoLeader');
-    return encodeMessage(pb.LeaderResponse, { header: this.#header(revision), kv: pair.message });
+    const { kv, revision } = await this.#queue(name, call).head();
+    if (kv === undefined) throw new RequestError('electionNoLeader');
+    return encodeMessage(pb.LeaderResponse, { header: this.#header(revision), kv: kv.message });
   }
 
   /** Reports the leader and its value from now on. A client that reads slowly gets the newest state, not each one. */
@@ -78,8 +79,8 @@ class ElectionService {
     const { name } = decodeMessage(pb.LeaderRequest, request);
     const writable = new Writable(stream, call);
     try {
-      await this.#line(name, call).follow((pair, revision) =>
-        writable.write(encodeMessage(pb.LeaderResponse, { header: this.#header(revision), kv: pair.message })),
+      await this.#queue(name, call).follow((kv, revision) =>
+        writable.write(encodeMessage(pb.LeaderResponse, { header: this.#header(revision), kv: kv.message })),
       );
     } catch (error) {
       if (!call.cancelled) throw error;
@@ -89,12 +90,12 @@ class ElectionService {
   /** Gives up leadership. Succeeds as well if the caller did not lead. */
   async resign(request: Bytes, call: CallContext): Promise<Message> {
     const { leader } = decodeMessage(pb.ResignRequest, request);
-    const revision = await this.#line(leader?.name, call).leave(placeOf(leader));
+    const revision = await this.#queue(leader?.name, call).leave(slotOf(leader));
     return encodeMessage(pb.ResignResponse, { header: this.#header(revision) });
   }
 
-  #line(name: Bytes | null | undefined, call: CallContext): Line {
-    return new Line(keyOf(name ?? EMPTY_BYTES), this.#options, call);
+  #queue(name: Bytes | null | undefined, call: CallContext): WaitQueue {
+    return new WaitQueue(keyOf(name ?? EMPTY_BYTES), this.#options, call);
   }
 
   #header(revision: number): Readonly<Record<string, unknown>> {
@@ -103,7 +104,7 @@ class ElectionService {
 }
 
 /** Throws RequestError leaderKeyMissing. */
-function placeOf(leader: pb.ILeaderKey | null | undefined): Place {
+function slotOf(leader: pb.ILeaderKey | null | undefined): Slot {
   if (leader === null || leader === undefined) throw new RequestError('leaderKeyMissing');
   const { key, rev, lease } = leader;
   return { key: keyOf(key ?? EMPTY_BYTES), createRevision: Number(rev ?? 0), lease: int64Of(lease) };

@@ -9,8 +9,8 @@ import { mvccpb, etcdserverpb as pb } from '../../gen/etcd.js';
 import type { CallContext, Methods } from '../../wire/index.ts';
 import { decodeMessage, encodeMessage, int64Of } from '../message.ts';
 
-/** The fields of a pair that recipes need. */
-export interface Pair {
+/** The fields of a key-value that recipes need. */
+export interface KeyValue {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly value: Bytes;
@@ -19,10 +19,10 @@ export interface Pair {
 }
 
 /** The result of a transaction: whether its compare held, the store's revision, and the first pair of each range. */
-export interface TxnAnswer {
+export interface TxnResult {
   readonly succeeded: boolean;
   readonly revision: number;
-  readonly pairs: readonly (Pair | undefined)[];
+  readonly pairs: readonly (KeyValue | undefined)[];
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -40,7 +40,7 @@ export class LocalServices {
    * Runs `then` if `key` was created at `createRevision` (0: does not exist), otherwise `otherwise`. Rejects as KV.Txn
    * does.
    */
-  async ifCreatedAt(key: Key, createRevision: number, then: Fields, ...otherwise: Fields[]): Promise<TxnAnswer> {
+  async ifCreatedAt(key: Key, createRevision: number, then: Fields, ...otherwise: Fields[]): Promise<TxnResult> {
     const request = encodeMessage(pb.TxnRequest, {
       compare: [{ result: 'EQUAL', target: 'CREATE', key: bytesOf(key), create_revision: createRevision }],
       success: [then],
@@ -50,29 +50,29 @@ export class LocalServices {
     return {
       succeeded: answer.succeeded === true,
       revision: numberOf(answer.header?.revision),
-      pairs: (answer.responses ?? []).map((response) => pairOf(response.response_range)),
+      pairs: (answer.responses ?? []).map((response) => keyValueOf(response.response_range)),
     };
   }
 
   /** The first pair of a range, and the store's revision. Rejects as KV.Range does. */
-  async first(fields: Fields): Promise<{ readonly pair: Pair | undefined; readonly revision: number }> {
+  async first(fields: Fields): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
     const request = encodeMessage(pb.RangeRequest, { ...fields, limit: 1 });
-    const answer = decodeMessage(pb.RangeResponse, await this.#unary('/etcdserverpb.KV/Range', request));
-    return { pair: pairOf(answer), revision: numberOf(answer.header?.revision) };
+    const response = decodeMessage(pb.RangeResponse, await this.#unary('/etcdserverpb.KV/Range', request));
+    return { kv: keyValueOf(response), revision: numberOf(response.header?.revision) };
   }
 
   /** Deletes a key. Resolves to the revision after it. Rejects as KV.DeleteRange does. */
   async delete(key: Key): Promise<number> {
     const request = encodeMessage(pb.DeleteRangeRequest, { key: bytesOf(key) });
-    const answer = decodeMessage(pb.DeleteRangeResponse, await this.#unary('/etcdserverpb.KV/DeleteRange', request));
-    return numberOf(answer.header?.revision);
+    const response = decodeMessage(pb.DeleteRangeResponse, await this.#unary('/etcdserverpb.KV/DeleteRange', request));
+    return numberOf(response.header?.revision);
   }
 
   /** Grants a lease. Rejects as Lease.LeaseGrant does. */
   async grant(ttlSeconds: number): Promise<bigint> {
     const request = encodeMessage(pb.LeaseGrantRequest, { TTL: ttlSeconds });
-    const answer = decodeMessage(pb.LeaseGrantResponse, await this.#unary('/etcdserverpb.Lease/LeaseGrant', request));
-    return int64Of(answer.ID);
+    const response = decodeMessage(pb.LeaseGrantResponse, await this.#unary('/etcdserverpb.Lease/LeaseGrant', request));
+    return int64Of(response.ID);
   }
 
   async #unary(name: string, request: Bytes): Promise<Bytes> {
@@ -82,7 +82,7 @@ export class LocalServices {
   }
 }
 
-/** A range of one pair: the one that was created first, or last. */
+/** A range of one key-value: the one that was created first, or last. */
 export function byCreation(prefix: Key, end: Key, order: 'ASCEND' | 'DESCEND', fields: Fields = {}): Fields {
   return {
     key: bytesOf(prefix),
@@ -94,7 +94,7 @@ export function byCreation(prefix: Key, end: Key, order: 'ASCEND' | 'DESCEND', f
   };
 }
 
-function pairOf(range: pb.IRangeResponse | null | undefined): Pair | undefined {
+function keyValueOf(range: pb.IRangeResponse | null | undefined): KeyValue | undefined {
   const kv = range?.kvs?.[0];
   if (kv === undefined) return undefined;
   return {

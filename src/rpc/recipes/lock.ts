@@ -1,5 +1,5 @@
 /**
- * v3lockpb.Lock: the head of the line under a name holds the lock. The lock is a key. To write only while the lock is
+ * v3lockpb.Lock: the head of the queue under a name holds the lock. The lock is a key. To write only while the lock is
  * held, compare that this key exists in the same transaction.
  */
 
@@ -10,7 +10,7 @@ import type { CallContext, Message, Method } from '../../wire/index.ts';
 import { headerOf } from '../header.ts';
 import { decodeMessage, encodeMessage, headerFields, int64Of } from '../message.ts';
 import { LocalServices } from './local-services.ts';
-import { Line, type RecipeOptions } from './wait-queue.ts';
+import { type RecipeOptions, WaitQueue } from './wait-queue.ts';
 
 export function lockMethods(member: Member, options: RecipeOptions): readonly (readonly [string, Method])[] {
   return [
@@ -21,16 +21,16 @@ export function lockMethods(member: Member, options: RecipeOptions): readonly (r
 
 async function lock(member: Member, options: RecipeOptions, request: Bytes, call: CallContext): Promise<Message> {
   const { name, lease } = decodeMessage(pb.LockRequest, request);
-  const line = new Line(keyOf(name ?? EMPTY_BYTES), options, call);
-  const place = await line.enter(int64Of(lease), EMPTY_BYTES);
+  const queue = new WaitQueue(keyOf(name ?? EMPTY_BYTES), options, call);
+  const slot = await queue.enter(int64Of(lease), EMPTY_BYTES);
   try {
-    const revision = await line.turn(place);
+    const revision = await queue.turn(slot);
     return encodeMessage(pb.LockResponse, {
       header: headerFields(headerOf(member, revision)),
-      key: bytesOf(place.key),
+      key: bytesOf(slot.key),
     });
   } catch (error) {
-    await line.giveUp(place, error);
+    await queue.giveUp(slot, error);
     throw error;
   }
 }

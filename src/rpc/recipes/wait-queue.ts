@@ -1,6 +1,6 @@
 /**
- * A line of waiting candidates under a name. Each has a key that lives as long as its lease. The oldest key is the head
- * of the line.
+ * A queue of waiting candidates under a name. Each has a key that lives as long as its lease. The oldest key is the
+ * head of the queue.
  *
  *     jobs/7b   created at 12   the head: holds the lock, or leads
  *     jobs/3f   created at 15   waits for the deletion of jobs/7b, and watches nothing else
@@ -25,7 +25,7 @@ import type { WatchableStore } from '../../watch/index.ts';
 import type { CallContext, Methods } from '../../wire/index.ts';
 import type { Callers } from '../auth/callers.ts';
 import { Changes } from './changes.ts';
-import { byCreation, LocalServices, type Pair } from './local-services.ts';
+import { byCreation, type KeyValue, LocalServices } from './local-services.ts';
 
 /** The TTL of a lease that is granted here. It is not kept alive. */
 const SESSION_SECONDS = 60;
@@ -37,23 +37,23 @@ export interface RecipeOptions {
   readonly callers: Callers;
 }
 
-/** A place in the line. A later key with the same name is another place. */
-export interface Place {
+/** A slot in the queue. A later key with the same name is another slot. */
+export interface Slot {
   readonly key: Key;
   readonly createRevision: number;
   readonly lease: bigint;
 }
 
-export interface Entered extends Place {
+export interface Entered extends Slot {
   /** The store's revision after entering. */
   readonly revision: number;
-  /** The pair that the lease already had in the line. */
-  readonly found: Pair | undefined;
-  /** That pair was the head: an earlier call holds the lock, or leads. */
+  /** The key-value that the lease already had in the queue. */
+  readonly found: KeyValue | undefined;
+  /** That key-value was the head: an earlier call holds the lock, or leads. */
   readonly wasHead: boolean;
 }
 
-export class Line {
+export class WaitQueue {
   readonly #prefix: Key;
   readonly #end: Key;
   readonly #methods: Methods;
@@ -76,7 +76,7 @@ export class Line {
   }
 
   /**
-   * Creates a place, or finds the lease's existing one. Grants a lease if it is 0n. Rejects with the errors of KV and
+   * Creates a slot, or finds the lease's existing one. Grants a lease if it is 0n. Rejects with the errors of KV and
    * Lease.
    */
   async enter(lease: bigint, value: Bytes): Promise<Entered> {
@@ -97,18 +97,18 @@ export class Line {
   }
 
   /**
-   * Resolves with the store's revision when the place is the head of the line. Rejects with RequestError sessionExpired
-   * if the place is gone, and with watchCanceled if the call is cancelled.
+   * Resolves with the store's revision when the slot is the head of the queue. Rejects with RequestError sessionExpired
+   * if the slot is gone, and with watchCanceled if the call is cancelled.
    */
-  async turn(place: Place): Promise<number> {
+  async turn(slot: Slot): Promise<number> {
     const changes = new Changes(this.#watchable, this.#call);
     try {
       for (;;) {
-        const { revision, before } = await this.#look(place);
+        const { revision, before } = await this.#look(slot);
         if (before === undefined) return revision;
         await changes.after(
           revision,
-          [before, place.key].map((key) => ({ key, end: undefined })),
+          [before, slot.key].map((key) => ({ key, end: undefined })),
         );
       }
     } finally {
@@ -116,25 +116,25 @@ export class Line {
     }
   }
 
-  /** The head of the line. */
-  head(): Promise<{ readonly pair: Pair | undefined; readonly revision: number }> {
+  /** The head of the queue. */
+  head(): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
     return this.#services.first(byCreation(this.#prefix, this.#end, 'ASCEND'));
   }
 
   /**
-   * Calls `take` with the head of the line, and again after every change, until it returns false or the call is
+   * Calls `take` with the head of the queue, and again after every change, until it returns false or the call is
    * cancelled.
    */
-  async follow(take: (pair: Pair, revision: number) => Promise<boolean>): Promise<void> {
+  async follow(take: (kv: KeyValue, revision: number) => Promise<boolean>): Promise<void> {
     const changes = new Changes(this.#watchable, this.#call);
-    let told: number | undefined;
+    let notified: number | undefined;
     try {
       for (;;) {
-        const { pair, revision } = await this.head();
+        const { kv, revision } = await this.head();
         this.#callers.admit(this.#call, this.#uncancelled);
-        if (pair !== undefined && pair.modRevision !== told) {
-          told = pair.modRevision;
-          if (!(await take(pair, revision))) return;
+        if (kv !== undefined && kv.modRevision !== notified) {
+          notified = kv.modRevision;
+          if (!(await take(kv, revision))) return;
         }
         await changes.after(revision, [{ key: this.#prefix, end: this.#end === '\0' ? KEY_INFINITY : this.#end }]);
       }
@@ -143,28 +143,28 @@ export class Line {
     }
   }
 
-  /** Writes a value to the place if it still exists. Resolves to the store's revision, or to undefined. */
-  async put({ key, createRevision, lease }: Place, value: Bytes): Promise<number | undefined> {
+  /** Writes a value to the slot if it still exists. Resolves to the store's revision, or to undefined. */
+  async put({ key, createRevision, lease }: Slot, value: Bytes): Promise<number | undefined> {
     const put = { request_put: { key: bytesOf(key), value, lease } };
     const { succeeded, revision } = await this.#services.ifCreatedAt(key, createRevision, put);
     return succeeded ? revision : undefined;
   }
 
-  /** Deletes the place if it still exists, also for a caller who has gone. Resolves to the store's revision. */
-  async leave({ key, createRevision }: Place): Promise<number> {
+  /** Deletes the slot if it still exists, also for a caller who has gone. Resolves to the store's revision. */
+  async leave({ key, createRevision }: Slot): Promise<number> {
     const gone = { request_delete_range: { key: bytesOf(key) } };
     const services = new LocalServices(this.#methods, this.#uncancelled);
     return (await services.ifCreatedAt(key, createRevision, gone)).revision;
   }
 
-  /** The call has failed, so nobody would delete its place. A head stays: an earlier call's client relies on it. */
-  async giveUp(place: Entered, error: unknown): Promise<void> {
+  /** The call has failed, so nobody would delete its slot. A head stays: an earlier call's client relies on it. */
+  async giveUp(slot: Entered, error: unknown): Promise<void> {
     const isGone = error instanceof RequestError && error.code === 'sessionExpired';
-    if (!isGone && !place.wasHead) await this.leave(place);
+    if (!isGone && !slot.wasHead) await this.leave(slot);
   }
 
-  /** Whether the place still exists, and its predecessor. */
-  async #look({ key, createRevision }: Place): Promise<{ revision: number; before: Key | undefined }> {
+  /** Whether the slot still exists, and its predecessor. */
+  async #look({ key, createRevision }: Slot): Promise<{ revision: number; before: Key | undefined }> {
     const { succeeded, revision, pairs } = await this.#services.ifCreatedAt(key, createRevision, {
       request_range: byCreation(this.#prefix, this.#end, 'DESCEND', { max_create_revision: createRevision - 1 }),
     });

@@ -36,7 +36,7 @@ export interface MonitoringOptions {
 }
 
 export interface Monitoring {
-  /** Rejects new connections and lets requests under way finish for at most `graceMs`. */
+  /** Rejects new connections and lets requests in flight finish for at most `graceMs`. */
   close(graceMs: number): Promise<void>;
 }
 

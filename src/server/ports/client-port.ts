@@ -45,7 +45,7 @@ export async function openClientPort(options: OpenPortOptions): Promise<ClientPo
   const { config, clock, tls } = options;
   const calls = { ...options.calls, ...limitsOf(config), clock };
   const gateway = gatewayExchanges(calls);
-  const hasHttpPlaces = config.listenClientHttpUrls.length > 0;
+  const hasHttpAddresses = config.listenClientHttpUrls.length > 0;
   const port = await ClientPort.make({
     wire: config.wire,
     grpc: calls,
@@ -56,7 +56,7 @@ export async function openClientPort(options: OpenPortOptions): Promise<ClientPo
       missing: config.servesGateway ? gatewayMissing : undefined,
       site: options.site?.(gateway),
     },
-    servesHttp2: !hasHttpPlaces,
+    servesHttp2: !hasHttpAddresses,
     connectionsMax: connectionsMax(),
     onRejected: tls.refused('client'),
   });
@@ -65,7 +65,7 @@ export async function openClientPort(options: OpenPortOptions): Promise<ClientPo
   try {
     await listenAll(
       { flag: 'listen-client-urls', urls: config.listenClientUrls, policyOf, reusePort },
-      (place, entrance) => port.listenAt(place, hasHttpPlaces ? { ...entrance, serves: 'grpc' } : entrance),
+      (place, entrance) => port.listenAt(place, hasHttpAddresses ? { ...entrance, serves: 'grpc' } : entrance),
     );
     await listenAll(
       { flag: 'listen-client-http-urls', urls: config.listenClientHttpUrls, policyOf, reusePort },
@@ -78,7 +78,7 @@ export async function openClientPort(options: OpenPortOptions): Promise<ClientPo
   return port;
 }
 
-/** Throws if the limit is too low for the member to go on for long. */
+/** Throws if the limit is too low for the member to continue for long. */
 function connectionsMax(): number | undefined {
   const limit = descriptorLimit();
   if (limit === 0) return undefined;

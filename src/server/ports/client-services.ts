@@ -33,7 +33,7 @@ export interface ClientServicesOptions {
 }
 
 export interface ClientServices {
-  /** Rejects new connections and lets calls under way finish for at most `graceMs`. */
+  /** Rejects new connections and lets calls in flight finish for at most `graceMs`. */
   close(graceMs: number): Promise<void>;
 }
 
@@ -82,7 +82,7 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     observer: metrics.callObserver,
     onError: (method: string, error: unknown) => {
       logger.error('answering a call failed', { method, error });
-      // An invariant is broken: the member must stop before it answers anybody else.
+      // An invariant is broken: the member must stop before it serves another request.
       if (error instanceof InvariantError) node.failed(error);
     },
   };

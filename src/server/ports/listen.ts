@@ -24,8 +24,8 @@ export async function listenAll(
   { flag, urls, policyOf, reusePort }: Listening,
   open: (place: Place, entrance: Entrance) => Promise<unknown>,
 ): Promise<void> {
-  for (const first of urls.filter((url, at) => urls.findIndex((one) => placeName(one) === placeName(url)) === at)) {
-    const same = urls.filter((url) => placeName(url) === placeName(first));
+  for (const first of urls.filter((url, at) => urls.findIndex((one) => addressName(one) === addressName(url)) === at)) {
+    const same = urls.filter((url) => addressName(url) === addressName(first));
     const secure = same.find(isSecure);
     const entrance: Entrance = {
       tls: secure === undefined ? undefined : policyOf(secure),
@@ -56,7 +56,7 @@ const isUnix = ({ scheme }: MemberUrl): boolean => scheme === 'unix' || scheme =
 /** `localhost` is bound as IPv4 only, because every client uses etcd's default address. */
 const addressOf = (host: string): string => (host === 'localhost' ? '127.0.0.1' : host);
 
-const placeName = (url: MemberUrl): string => (isUnix(url) ? url.host : `${addressOf(url.host)} ${url.port}`);
+const addressName = (url: MemberUrl): string => (isUnix(url) ? url.host : `${addressOf(url.host)} ${url.port}`);
 
 function placeOf(url: MemberUrl, reusePort: boolean): Place {
   if (url.held !== undefined) return { held: url.held };

@@ -21,7 +21,7 @@ type Side = PortTlsConfig['side'];
 export interface MemberTls {
   /** The TLS policy for connections at this URL; undefined without TLS. */
   policyOf(side: Side, url: MemberUrl): TlsPolicy | undefined;
-  /** Logs refused connections; the same problem of the same client only once in a while. */
+  /** Logs rejected connections; the same problem of the same client only once in a while. */
   refused(side: Side): OnRejected;
   /** For calls to other members. */
   readonly openChannel: OpenChannel;

@@ -2,19 +2,19 @@
 
 import { useSignal } from '@preact/signals';
 import { reasonOf } from '../../api/call.ts';
-import { type Pair, remove } from '../../api/keys.ts';
-import { Question } from '../../parts/question.tsx';
+import { type KeyValue, remove } from '../../api/keys.ts';
+import { Confirmation } from '../../parts/confirmation.tsx';
 import { shown } from '../../text/bytes.ts';
 
 interface DeleteKeyProps {
-  readonly pair: Pair;
+  readonly kv: KeyValue;
   readonly close: () => void;
   readonly deleted: () => void;
 }
 
-export function DeleteKey({ pair, close, deleted }: DeleteKeyProps) {
-  /** The pair at the time of the question. */
-  const seen = useSignal(pair);
+export function DeleteKey({ kv, close, deleted }: DeleteKeyProps) {
+  /** The key-value at the time of the request. */
+  const seen = useSignal(kv);
   const problem = useSignal('');
   const submit = async (): Promise<void> => {
     try {
@@ -26,7 +26,7 @@ export function DeleteKey({ pair, close, deleted }: DeleteKeyProps) {
     return undefined;
   };
   return (
-    <Question
+    <Confirmation
       title="Delete this key?"
       action="Delete"
       looks="danger"
@@ -35,8 +35,8 @@ export function DeleteKey({ pair, close, deleted }: DeleteKeyProps) {
       close={close}
       submit={() => void submit()}
     >
-      <p class="mono">{shown(pair.key)}</p>
+      <p class="mono">{shown(kv.key)}</p>
       <p class="soft">Whoever watches it hears of that. Its value stays in the history until that is compacted.</p>
-    </Question>
+    </Confirmation>
   );
 }

@@ -9,7 +9,7 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { reasonOf } from '../../api/call.ts';
-import { type Pair, put, read } from '../../api/keys.ts';
+import { type KeyValue, put, read } from '../../api/keys.ts';
 import { Difference } from '../../parts/difference.tsx';
 import { Banner } from '../../parts/notice.tsx';
 import { type Draft, draftOf } from '../../text/draft.ts';
@@ -21,51 +21,51 @@ import { dropEdit, editOf, keepEdit } from './unsaved.ts';
 const PAUSE_MS = 250;
 
 interface EditorProps {
-  readonly pair: Pair;
+  readonly kv: KeyValue;
   /** Its value. */
   readonly text: string;
   readonly close: () => void;
-  readonly saved: (pair: Pair | undefined) => void;
+  readonly saved: (kv: KeyValue | undefined) => void;
 }
 
 /** The edit that the visitor has left at this key, or a new one. The value may change while he edits it. */
-function useEdit(newest: Pair, newestText: string) {
-  const { pair, text, draft, left } = useMemo(() => {
-    const edit = editOf(newest.key) ?? { pair: newest, text: newestText, changed: undefined };
+function useEdit(newest: KeyValue, newestText: string) {
+  const { kv, text, draft, left } = useMemo(() => {
+    const edit = editOf(newest.key) ?? { kv: newest, text: newestText, changed: undefined };
     return { ...edit, draft: draftOf(edit.text), left: edit.changed };
   }, []);
   const changed = useSignal(left ?? draft.text);
   const change = (now: string): void => {
     changed.value = now;
-    keepEdit({ pair, text, changed: now });
+    keepEdit({ kv, text, changed: now });
   };
-  return { pair, draft, changed, change };
+  return { kv, draft, changed, change };
 }
 
-export function Editor({ pair: newest, text, close, saved }: EditorProps) {
-  const { pair, draft, changed, change } = useEdit(newest, text);
-  /** The pair that the visitor knows. Saving replaces only this one. */
-  const seen = useSignal<Pair | undefined>(pair);
-  const theirs = useSignal<{ readonly pair: Pair | undefined } | undefined>(undefined);
+export function Editor({ kv: newest, text, close, saved }: EditorProps) {
+  const { kv, draft, changed, change } = useEdit(newest, text);
+  /** The key-value that the visitor knows. Saving replaces only this one. */
+  const seen = useSignal<KeyValue | undefined>(kv);
+  const theirs = useSignal<{ readonly kv: KeyValue | undefined } | undefined>(undefined);
   const problem = useSignal('');
   const area = useRef<HTMLTextAreaElement>(null);
   useEffect(() => area.current?.focus(), []);
   const end = (): void => {
-    dropEdit(pair.key);
+    dropEdit(kv.key);
     close();
   };
 
   const save = async (): Promise<void> => {
     problem.value = '';
     try {
-      const isWritten = await put(pair.key, draft.stored(changed.value), seen.value);
-      const now = await read(pair.key);
+      const isWritten = await put(kv.key, draft.stored(changed.value), seen.value);
+      const now = await read(kv.key);
       if (isWritten) {
         saved(now);
         end();
         return;
       }
-      theirs.value = { pair: now };
+      theirs.value = { kv: now };
       seen.value = now;
     } catch (error) {
       problem.value = reasonOf(error);
@@ -83,7 +83,7 @@ export function Editor({ pair: newest, text, close, saved }: EditorProps) {
         void save();
       }}
     >
-      {theirs.value !== undefined && <Conflict theirs={theirs.value.pair} />}
+      {theirs.value !== undefined && <Conflict theirs={theirs.value.kv} />}
       <label>
         Value
         <textarea
@@ -108,7 +108,7 @@ export function Editor({ pair: newest, text, close, saved }: EditorProps) {
   );
 }
 
-function Conflict({ theirs }: { readonly theirs: Pair | undefined }) {
+function Conflict({ theirs }: { readonly theirs: KeyValue | undefined }) {
   if (theirs === undefined) {
     return (
       <Banner tone="warn" title="Somebody has deleted this key in the meantime. Nothing was written.">
@@ -127,7 +127,7 @@ function Conflict({ theirs }: { readonly theirs: Pair | undefined }) {
 }
 
 interface ChangesProps {
-  readonly seen: Pair | undefined;
+  readonly seen: KeyValue | undefined;
   readonly draft: Draft;
   readonly text: string;
 }

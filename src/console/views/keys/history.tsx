@@ -3,14 +3,14 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { earlier, type Pair } from '../../api/keys.ts';
+import { earlier, type KeyValue } from '../../api/keys.ts';
 import { Difference } from '../../parts/difference.tsx';
 import { Failure } from '../../parts/notice.tsx';
 import { Value } from '../../parts/value.tsx';
 import { count, size } from '../../text/numbers.ts';
 import { Restore } from './restore.tsx';
 
-/** Read in a row before somebody asks for more. */
+/** Read in a row before somebody requests more. */
 const PAGE = 10;
 
 /** What a revision can be compared with, beside the others. */
@@ -18,16 +18,16 @@ const BEFORE = 'before';
 const NOTHING = 'nothing';
 
 interface HistoryProps {
-  readonly newest: Pair;
+  readonly newest: KeyValue;
   readonly isReadOnly: boolean;
-  readonly saved: (pair: Pair | undefined) => void;
+  readonly saved: (kv: KeyValue | undefined) => void;
 }
 
 export function History({ newest, isReadOnly, saved }: HistoryProps) {
-  const pairs = useSignal<readonly Pair[]>([newest]);
+  const kvs = useSignal<readonly KeyValue[]>([newest]);
   const end = useSignal<'created' | 'compacted' | undefined>(undefined);
   const error = useSignal<unknown>(undefined);
-  /** Its place. */
+  /** Its index. */
   const chosen = useSignal(0);
   const isRestoring = useSignal(false);
   const isLoading = useRef(false);
@@ -37,9 +37,9 @@ export function History({ newest, isReadOnly, saved }: HistoryProps) {
     error.value = undefined;
     try {
       for (let left = PAGE; left > 0 && end.value === undefined; left--) {
-        const found = await earlier(pairs.value.at(-1) ?? newest);
+        const found = await earlier(kvs.value.at(-1) ?? newest);
         if (typeof found === 'string') end.value = found;
-        else pairs.value = [...pairs.value, found];
+        else kvs.value = [...kvs.value, found];
       }
     } catch (problem) {
       error.value = problem;
@@ -48,44 +48,44 @@ export function History({ newest, isReadOnly, saved }: HistoryProps) {
   };
   useEffect(() => void load(), []);
 
-  const pair = pairs.value[chosen.value] ?? newest;
+  const kv = kvs.value[chosen.value] ?? newest;
   return (
     <div class="history">
       <div class="revisions">
         <div role="radiogroup" aria-label="Revisions">
-          {pairs.value.map((one, at) => (
-            <Revision key={one.modRevision} pair={one} at={at} chosen={chosen} />
+          {kvs.value.map((one, at) => (
+            <Revision key={one.modRevision} kv={one} at={at} chosen={chosen} />
           ))}
         </div>
         {error.value !== undefined && <Failure error={error.value} />}
         {end.value === 'compacted' && <p class="soft note">What was before is compacted.</p>}
-        {end.value === undefined && pairs.value.length > PAGE && (
+        {end.value === undefined && kvs.value.length > PAGE && (
           <button type="button" class="plain more" onClick={() => void load()}>
             Show earlier ones
           </button>
         )}
       </div>
-      <Compared pairs={pairs.value} at={chosen.value}>
-        {!isReadOnly && pair.value !== newest.value && (
+      <Compared kvs={kvs.value} at={chosen.value}>
+        {!isReadOnly && kv.value !== newest.value && (
           <button type="button" onClick={() => (isRestoring.value = true)}>
             Restore
           </button>
         )}
       </Compared>
       {isRestoring.value && (
-        <Restore newest={newest} old={pair} close={() => (isRestoring.value = false)} saved={saved} />
+        <Restore newest={newest} old={kv} close={() => (isRestoring.value = false)} saved={saved} />
       )}
     </div>
   );
 }
 
 interface RevisionProps {
-  readonly pair: Pair;
+  readonly kv: KeyValue;
   readonly at: number;
   readonly chosen: Signal<number>;
 }
 
-function Revision({ pair: { modRevision, value, version }, at, chosen }: RevisionProps) {
+function Revision({ kv: { modRevision, value, version }, at, chosen }: RevisionProps) {
   return (
     <label class="revision">
       <input type="radio" name="revision" checked={at === chosen.value} onChange={() => (chosen.value = at)} />
@@ -98,18 +98,18 @@ function Revision({ pair: { modRevision, value, version }, at, chosen }: Revisio
 }
 
 interface ComparedProps {
-  readonly pairs: readonly Pair[];
-  /** The place of the one that is shown. */
+  readonly kvs: readonly KeyValue[];
+  /** The index of the one that is shown. */
   readonly at: number;
   readonly children: ComponentChildren;
 }
 
-function Compared({ pairs, at, children }: ComparedProps) {
+function Compared({ kvs, at, children }: ComparedProps) {
   const choice = useSignal(BEFORE);
-  const pair = pairs[at];
+  const kv = kvs[at];
   const other =
-    choice.value === BEFORE ? pairs[at + 1] : pairs.find(({ modRevision }) => String(modRevision) === choice.value);
-  if (pair === undefined) return null;
+    choice.value === BEFORE ? kvs[at + 1] : kvs.find(({ modRevision }) => String(modRevision) === choice.value);
+  if (kv === undefined) return null;
   return (
     <div class="compared">
       <div class="row">
@@ -118,7 +118,7 @@ function Compared({ pairs, at, children }: ComparedProps) {
           <select value={choice.value} onChange={(event) => (choice.value = event.currentTarget.value)}>
             <option value={BEFORE}>the one before</option>
             <option value={NOTHING}>nothing: show all of it</option>
-            {pairs.map(({ modRevision }) => (
+            {kvs.map(({ modRevision }) => (
               <option key={modRevision} value={String(modRevision)}>
                 {count(modRevision)}
               </option>
@@ -127,7 +127,7 @@ function Compared({ pairs, at, children }: ComparedProps) {
         </label>
         {children}
       </div>
-      {other === undefined ? <Value value={pair.value} /> : <Difference from={other.value} to={pair.value} />}
+      {other === undefined ? <Value value={kv.value} /> : <Difference from={other.value} to={kv.value} />}
     </div>
   );
 }

@@ -2,7 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import { call } from '../../api/call.ts';
-import type { Pair } from '../../api/keys.ts';
+import type { KeyValue } from '../../api/keys.ts';
 import { read } from '../../api/keys.ts';
 import { usePoll } from '../../api/poll.ts';
 import type { Watchers } from '../../api/types.ts';
@@ -26,12 +26,12 @@ interface KeyPaneProps {
 }
 
 export function KeyPane({ name, isReadOnly }: KeyPaneProps) {
-  const polled = usePoll(2000, async (signal) => ({ pair: await read(name, 0, signal) }));
+  const polled = usePoll(2000, async (signal) => ({ kv: await read(name, 0, signal) }));
   const { data, error } = polled.value;
   /** What the edit began with. The editor stays, whatever others do to the key. */
-  const edited = useSignal<Pick<Edit, 'pair' | 'text'> | undefined>(editOf(name));
-  const saved = (pair: Pair | undefined): void => {
-    polled.value = { data: { pair }, error: undefined };
+  const edited = useSignal<Pick<Edit, 'kv' | 'text'> | undefined>(editOf(name));
+  const saved = (kv: KeyValue | undefined): void => {
+    polled.value = { data: { kv }, error: undefined };
   };
   const command = commandFor('get', name);
   return (
@@ -49,27 +49,27 @@ export function KeyPane({ name, isReadOnly }: KeyPaneProps) {
       </header>
       {error !== undefined && data === undefined && <Failure error={error} />}
       {data === undefined && error === undefined && <Loading />}
-      {data !== undefined && data.pair === undefined && edited.value === undefined && (
+      {data !== undefined && data.kv === undefined && edited.value === undefined && (
         <Empty icon="key" title="There is no such key">
           <p>It was deleted, its lease has ended, or it was never put.</p>
         </Empty>
       )}
-      {data !== undefined && (data.pair ?? edited.value) !== undefined && (
+      {data !== undefined && (data.kv ?? edited.value) !== undefined && (
         <div class="key-body">
-          {data.pair !== undefined && <Facts pair={data.pair} />}
+          {data.kv !== undefined && <Facts kv={data.kv} />}
           {edited.value !== undefined && (
             <Editor
-              pair={edited.value.pair}
+              kv={edited.value.kv}
               text={edited.value.text}
               close={() => (edited.value = undefined)}
               saved={saved}
             />
           )}
-          {edited.value === undefined && data.pair !== undefined && (
+          {edited.value === undefined && data.kv !== undefined && (
             <Present
-              pair={data.pair}
+              kv={data.kv}
               isReadOnly={isReadOnly}
-              edit={(pair, text) => (edited.value = { pair, text })}
+              edit={(kv, text) => (edited.value = { kv, text })}
               saved={saved}
             />
           )}
@@ -80,10 +80,10 @@ export function KeyPane({ name, isReadOnly }: KeyPaneProps) {
 }
 
 interface PresentProps {
-  readonly pair: Pair;
+  readonly kv: KeyValue;
   readonly isReadOnly: boolean;
-  readonly edit: (pair: Pair, text: string) => void;
-  readonly saved: (pair: Pair | undefined) => void;
+  readonly edit: (kv: KeyValue, text: string) => void;
+  readonly saved: (kv: KeyValue | undefined) => void;
 }
 
 /** The member describes no more. */
@@ -91,10 +91,10 @@ const WATCHERS_MAX = 200;
 
 const SIDES = ['Value', 'History'] as const;
 
-function Present({ pair, isReadOnly, edit, saved }: PresentProps) {
+function Present({ kv, isReadOnly, edit, saved }: PresentProps) {
   const side = useSignal<(typeof SIDES)[number]>('Value');
   const isDeleting = useSignal(false);
-  const text = asPlainText(pair.value);
+  const text = asPlainText(kv.value);
   const canEdit = text !== undefined && isEditable(text);
   return (
     <>
@@ -106,7 +106,7 @@ function Present({ pair, isReadOnly, edit, saved }: PresentProps) {
               type="button"
               disabled={!canEdit}
               title={canEdit ? undefined : 'A text field cannot keep all bytes of this value: change it with etcdctl'}
-              onClick={() => canEdit && edit(pair, text)}
+              onClick={() => canEdit && edit(kv, text)}
             >
               Edit
             </button>
@@ -117,18 +117,18 @@ function Present({ pair, isReadOnly, edit, saved }: PresentProps) {
         )}
       </div>
       {side.value === 'Value' ? (
-        <Value value={pair.value} />
+        <Value value={kv.value} />
       ) : (
-        <History key={pair.modRevision} newest={pair} isReadOnly={isReadOnly} saved={saved} />
+        <History key={kv.modRevision} newest={kv} isReadOnly={isReadOnly} saved={saved} />
       )}
       {isDeleting.value && (
-        <DeleteKey pair={pair} close={() => (isDeleting.value = false)} deleted={() => saved(undefined)} />
+        <DeleteKey kv={kv} close={() => (isDeleting.value = false)} deleted={() => saved(undefined)} />
       )}
     </>
   );
 }
 
-function Facts({ pair: { key, createRevision, lease, modRevision, version } }: { readonly pair: Pair }) {
+function Facts({ kv: { key, createRevision, lease, modRevision, version } }: { readonly kv: KeyValue }) {
   const { data } = usePoll(2000, (signal) => call<Watchers>('watchers', { key }, signal)).value;
   return (
     <dl class="facts">

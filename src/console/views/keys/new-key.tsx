@@ -3,7 +3,7 @@
 import { useSignal } from '@preact/signals';
 import { reasonOf } from '../../api/call.ts';
 import { put } from '../../api/keys.ts';
-import { Question } from '../../parts/question.tsx';
+import { Confirmation } from '../../parts/confirmation.tsx';
 import { type Key, typed } from '../../text/bytes.ts';
 
 interface NewKeyProps {
@@ -25,7 +25,7 @@ export function NewKey({ close, added }: NewKeyProps) {
     }
   };
   return (
-    <Question
+    <Confirmation
       title="New key"
       action="Create"
       looks="main"
@@ -47,6 +47,6 @@ export function NewKey({ close, added }: NewKeyProps) {
         Value
         <textarea rows={6} spellcheck={false} onInput={(event) => (value.value = event.currentTarget.value)} />
       </label>
-    </Question>
+    </Confirmation>
   );
 }

@@ -1,17 +1,17 @@
-/** Gives a key the value that it had at an earlier revision, if nobody has changed it since the question was asked. */
+/** Gives a key the value that it had at an earlier revision, if nobody has changed it since the dialog opened. */
 
 import { useSignal } from '@preact/signals';
 import { reasonOf } from '../../api/call.ts';
-import { type Pair, put, read } from '../../api/keys.ts';
+import { type KeyValue, put, read } from '../../api/keys.ts';
+import { Confirmation } from '../../parts/confirmation.tsx';
 import { Difference } from '../../parts/difference.tsx';
-import { Question } from '../../parts/question.tsx';
 import { count } from '../../text/numbers.ts';
 
 interface RestoreProps {
-  readonly newest: Pair;
-  readonly old: Pair;
+  readonly newest: KeyValue;
+  readonly old: KeyValue;
   readonly close: () => void;
-  readonly saved: (pair: Pair | undefined) => void;
+  readonly saved: (kv: KeyValue | undefined) => void;
 }
 
 export function Restore({ newest, old, close, saved }: RestoreProps) {
@@ -26,7 +26,7 @@ export function Restore({ newest, old, close, saved }: RestoreProps) {
     return undefined;
   };
   return (
-    <Question
+    <Confirmation
       title={`Restore the value of revision ${count(old.modRevision)}?`}
       action="Restore"
       looks="main"
@@ -37,6 +37,6 @@ export function Restore({ newest, old, close, saved }: RestoreProps) {
     >
       <p class="soft">It is put as a new revision. This changes:</p>
       <Difference from={newest.value} to={old.value} />
-    </Question>
+    </Confirmation>
   );
 }

@@ -187,7 +187,7 @@ function Permitted({ ranges, chosen }: { readonly ranges: readonly KeyRange[]; r
   );
 }
 
-/** In place of items: whoever does not see the tree comes upon it as one. */
+/** Stands in for items, so that a screen reader presents it as one. */
 function Note({ children }: { readonly children: ComponentChildren }) {
   return (
     <div role="treeitem" tabIndex={-1} class="soft note">

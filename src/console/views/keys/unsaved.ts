@@ -1,12 +1,12 @@
 /** Edits that a visitor has left without saving them. They are there again when he comes back to the key. */
 
 import { user } from '../../api/call.ts';
-import type { Pair } from '../../api/keys.ts';
+import type { KeyValue } from '../../api/keys.ts';
 import type { Key } from '../../text/bytes.ts';
 
 export interface Edit {
   /** What the visitor edits, as he saw it first, and its value as text. */
-  readonly pair: Pair;
+  readonly kv: KeyValue;
   readonly text: string;
   /** What he has made of the text. */
   readonly changed: string;
@@ -23,7 +23,7 @@ user.subscribe(() => edits.clear());
 export const editOf = (key: Key): Edit | undefined => edits.get(key);
 
 export function keepEdit(edit: Edit): void {
-  const { key } = edit.pair;
+  const { key } = edit.kv;
   edits.delete(key);
   edits.set(key, edit);
   const [oldest] = edits.keys();

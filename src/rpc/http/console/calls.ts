@@ -1,12 +1,12 @@
 /**
  * The calls of the console's page. Most are those of the JSON gateway, with the same guards and the same fields. The
- * others answer questions that etcd's API cannot answer, or only at a high cost: the state of all members, slow
+ * others provide what etcd's API cannot, or only at a high cost: the state of all members, slow
  * watchers, one level of the tree of keys.
  *
  *     /console/api/v3/kv/range   as /v3/kv/range
  *     /console/api/cluster       {}                    {"members":[{"name":"n1","role":"leader",...},...],...}
  *     /console/api/watchers      {}                    {"watchers":[{"peer":"10.0.0.7:51234","behindMs":8200,...},...]}
- *                                {"key":"/jobs/1"}     those that are told of this key
+ *                                {"key":"/jobs/1"}     those that watch this key
  *     /console/api/leases        {"offset":0}          {"leases":[{"id":"7587...","ttl":42,...},...],"total":1}
  *     /console/api/children      {"prefix":"/jobs/"}   {"children":[{"folder":"/jobs/1/"},...],"next":""}
  *                                {"with":"job"}        {"children":[{"key":"/old/job",...},...],"next":""}

@@ -19,10 +19,10 @@ const SEPARATOR = '/';
 export interface ChildrenRequest {
   /** The beginning of all keys on this level. */
   readonly prefix: Key;
-  /** Where to go on; '' to begin. */
+  /** Where to continue; '' to begin. */
   readonly from: Key;
   readonly limit: number;
-  /** Keys that hold a further slash are gathered into folders. */
+  /** Keys that hold a further slash are grouped into folders. */
   readonly folders: boolean;
 }
 
@@ -38,7 +38,7 @@ export type Child =
 
 export interface Children {
   readonly children: readonly Child[];
-  /** Where to go on; '' if that was all. */
+  /** Where to continue; '' if that was all. */
   readonly next: Key;
 }
 

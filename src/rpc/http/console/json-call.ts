@@ -1,5 +1,5 @@
 /**
- * A call of the console's own API: JSON in, JSON out, by whoever its token says. Errors look like those of the JSON
+ * A call of the console's own API: JSON in, JSON out, as the user of its token. Errors look like those of the JSON
  * gateway.
  */
 
@@ -20,7 +20,7 @@ const REQUEST_BYTES_MAX: number = 64 * 1024;
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Answers with anything that JSON can say. Rejects with a RequestError to reject. */
+/** Resolves to any JSON value, or rejects with a RequestError. */
 export type JsonHandler = (fields: Fields, call: CallContext) => unknown;
 
 export interface JsonCallOptions {
@@ -31,8 +31,8 @@ export interface JsonCallOptions {
 
 export function jsonCall({ callers, clock, onError }: JsonCallOptions, handler: JsonHandler): ExchangeHandler {
   /**
-   * Reads, answers and sends in turns of their own: the first call takes over 10 ms, because its code is not compiled
-   * yet.
+   * Reads, handles and sends in separate event-loop iterations: the first call takes over 10 ms, because its code is
+   * not compiled yet.
    */
   const serve = async (exchange: HttpExchange): Promise<string> => {
     const call = new ConsoleCall(exchange);
@@ -58,14 +58,14 @@ export function jsonCall({ callers, clock, onError }: JsonCallOptions, handler: 
 const JSON_TYPE = { 'Content-Type': 'application/json' };
 
 async function fieldsOf(exchange: HttpExchange): Promise<Fields> {
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const piece of exchange.body) {
-    bytes += piece.length;
+  for await (const chunk of exchange.body) {
+    bytes += chunk.length;
     if (bytes > REQUEST_BYTES_MAX) throw new RequestError('requestTooLarge');
-    pieces.push(piece);
+    chunks.push(chunk);
   }
-  return fieldsIn(Buffer.concat(pieces).toString('utf8'));
+  return fieldsIn(Buffer.concat(chunks).toString('utf8'));
 }
 
 /** A text that is not an object has no fields. */
@@ -78,7 +78,7 @@ export function fieldsIn(text: string): Fields {
   }
 }
 
-/** The call as the services identify it. It is answered at once, so its end is not reported. */
+/** The call as the services identify it. It gets its response at once, so its end is not reported. */
 class ConsoleCall implements CallContext {
   readonly method: string;
   readonly metadata: ReadonlyMap<string, string>;

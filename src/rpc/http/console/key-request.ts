@@ -1,5 +1,5 @@
 /**
- * The keys that the console asks for, a page at a time: one level of the tree, or those with some text in their names.
+ * The keys that the console requests, a page at a time: one level of the tree, or those with some text in their names.
  *
  *     {"prefix":"/jobs/"}             the folders and keys right below
  *     {"prefix":"","with":"job"}      every key that has it

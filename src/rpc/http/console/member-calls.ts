@@ -43,9 +43,12 @@ export function memberConsoleCalls(options: MemberConsoleOptions): ReadonlyMap<s
 /** For replicas. */
 export const methodFor = (name: string): string => `/watchraft.Console/${name}`;
 
-export function callsAsMethods(callers: Pick<Callers, 'identify'>, answers: ReadonlyMap<string, JsonHandler>): Methods {
+export function callsAsMethods(
+  callers: Pick<Callers, 'identify'>,
+  responses: ReadonlyMap<string, JsonHandler>,
+): Methods {
   return new Map(
-    Array.from(answers, ([name, answer]): [string, Method] => [
+    Array.from(responses, ([name, answer]): [string, Method] => [
       methodFor(name),
       {
         kind: 'unary',
@@ -60,7 +63,7 @@ export function callsAsMethods(callers: Pick<Callers, 'identify'>, answers: Read
 
 type Caller = ReturnType<Callers['of']>;
 
-/** All of them for whoever may see everything; others see their own: the range of a watcher tells keys. */
+/** A user who may see everything gets all watchers. Others get their own, because a range reveals keys. */
 function watchersSeenBy({ member, watchable }: MemberConsoleOptions, fields: Fields, caller: Caller): unknown {
   member.auth.checkUser(caller);
   return watchersOf(watchable, fields, member.auth.allowsAll(caller.username) ? undefined : caller.username);

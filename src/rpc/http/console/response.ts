@@ -1,4 +1,4 @@
-/** Whole answers, under headers that keep the console to itself. */
+/** Whole responses, under headers that keep the console to itself. */
 
 import type { HttpExchange } from '../../../wire/index.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Finds keys by any part of their names. It looks at one key after the other, so a page ends after a while and says
- * where to go on. What begins with the text is left out: the tree shows it, and there may be millions.
+ * where to continue. What begins with the text is left out: the tree shows it, and there may be millions.
  *
  *     keys  /app/1  /old/App  /old/map  app        text 'app'        ->  /app/1  /old/App
  */
@@ -9,7 +9,7 @@ import { type Clock, KEY_INFINITY, type Key, prefixEnd } from '../../../base/ind
 import { Slices } from '../../../node/index.ts';
 import { type Children, type FirstKeys, type FoundKey, rangeOfPrefix } from './children.ts';
 
-/** A page answers after this time with what it has. */
+/** After this time a page is returned with what it has. */
 const PAGE_MS = 200;
 
 /** Keys that are read at once. */
@@ -18,7 +18,7 @@ const KEYS_READ = 100;
 export interface SearchRequest {
   /** The beginning of all keys that are looked at. */
   readonly prefix: Key;
-  /** Where to go on; '' to begin. */
+  /** Where to continue; '' to begin. */
   readonly from: Key;
   readonly limit: number;
   readonly text: Key;

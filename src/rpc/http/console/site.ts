@@ -1,12 +1,12 @@
 /**
  * The console on the client port: a page for people, served by every member.
  *
- *     GET  /                     a browser is sent to /console/, anybody else is told in one line what this is
+ *     GET  /                     a browser is sent to /console/, anybody else gets one line of text
  *     GET  /console/...          the page: one document and its assets
- *     POST /console/api/...      what the page asks; answered for its own pages only (visitor.ts)
+ *     POST /console/api/...      the page's calls; served to its own pages only (visitor.ts)
  */
 
-import { SERVER_VERSION } from '../../../base/index.ts';
+import { WATCHRAFT_VERSION } from '../../../base/index.ts';
 import type { ExchangeHandler, HttpExchange } from '../../../wire/index.ts';
 import { ConsoleFiles } from './files.ts';
 import { answer, refuse } from './response.ts';
@@ -50,7 +50,7 @@ export function consoleSite(options: ConsoleSiteOptions): (path: string) => Exch
 
 const greet: ExchangeHandler = (exchange) => {
   if (exchange.header('accept')?.includes('text/html') === true) return redirect(exchange);
-  const text = `watchraft ${SERVER_VERSION}: a cluster of watchable keys that speaks etcd's v3 API. In a browser: /console/\n`;
+  const text = `watchraft ${WATCHRAFT_VERSION}: a key-value store, wire-compatible with etcd v3. In a browser: /console/\n`;
   return answer(exchange, 200, { 'Content-Type': 'text/plain; charset=utf-8' }, text);
 };
 

@@ -1,6 +1,6 @@
 /**
  * Which requests are the console's own. A page of another origin can make a visitor's browser send requests here, and a
- * member without TLS and users answers whoever reaches it; so what did not come from a page of this very member is
+ * member without TLS and users serves every client; so what did not come from a page of this very member is
  * rejected.
  *
  *     another site's script    Origin: https://evil.example          rejected: not the host that is asked

@@ -2,7 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import { reasonOf, signIn } from '../api/call.ts';
+import { logIn, reasonOf } from '../api/call.ts';
 import mark from '../mark.svg';
 
 function textOf(fields: FormData, name: string): string {
@@ -10,34 +10,34 @@ function textOf(fields: FormData, name: string): string {
   return typeof value === 'string' ? value : '';
 }
 
-export function SignIn() {
+export function LogIn() {
   const problem = useSignal('');
-  const isAsking = useSignal(false);
+  const isLoading = useSignal(false);
   const first = useRef<HTMLInputElement>(null);
   useEffect(() => first.current?.focus(), []);
 
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const fields = new FormData(event.currentTarget as HTMLFormElement);
-    isAsking.value = true;
+    isLoading.value = true;
     problem.value = '';
     try {
-      await signIn(textOf(fields, 'name'), textOf(fields, 'password'));
+      await logIn(textOf(fields, 'name'), textOf(fields, 'password'));
     } catch (error) {
       problem.value = reasonOf(error);
-      isAsking.value = false;
+      isLoading.value = false;
     }
   };
   return (
-    <main class="sign-in">
-      <form class="card" onSubmit={(event) => void submit(event)} aria-labelledby="sign-in-title">
+    <main class="log-in">
+      <form class="card" onSubmit={(event) => void submit(event)} aria-labelledby="log-in-title">
         <div class="brand">
           <img src={mark} alt="" />
           watchraft
         </div>
         <div>
-          <h1 id="sign-in-title">Sign in</h1>
-          <p class="soft">With a user of this cluster. You stay signed in until you reload the page.</p>
+          <h1 id="log-in-title">Log in</h1>
+          <p class="soft">With a user of this cluster. You stay logged in until you reload the page.</p>
         </div>
         <label>
           Name
@@ -52,8 +52,8 @@ export function SignIn() {
             {problem.value}
           </p>
         )}
-        <button type="submit" class="main" disabled={isAsking.value}>
-          Sign in
+        <button type="submit" class="main" disabled={isLoading.value}>
+          Log in
         </button>
       </form>
     </main>

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 
-interface QuestionProps {
+interface ConfirmationProps {
   readonly title: string;
   /** The text of the button that submits, and its looks. */
   readonly action: string;
@@ -16,7 +16,16 @@ interface QuestionProps {
   readonly children: ComponentChildren;
 }
 
-export function Question({ title, action, looks, disabled = false, problem, close, submit, children }: QuestionProps) {
+export function Confirmation({
+  title,
+  action,
+  looks,
+  disabled = false,
+  problem,
+  close,
+  submit,
+  children,
+}: ConfirmationProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => {
     const before = document.activeElement;
