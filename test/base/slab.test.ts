@@ -8,23 +8,23 @@ const size = fc.oneof(
   fc.nat(3 * SLAB_BYTES),
 );
 
-test('each piece is zeroed and belongs to one caller', () => {
+test('each chunk is zeroed and belongs to one caller', () => {
   fc.assert(
     fc.property(fc.array(size, { minLength: 1, maxLength: 80 }), (sizes) => {
       const slab = new Slab();
-      const pieces = sizes.map((bytes, i) => {
-        const piece = slab.cut(bytes);
-        expect(piece.length).toBe(bytes);
-        expect(piece.every((byte) => byte === 0)).toBe(true);
-        return piece.fill(1 + (i % 255));
+      const chunks = sizes.map((bytes, i) => {
+        const chunk = slab.cut(bytes);
+        expect(chunk.length).toBe(bytes);
+        expect(chunk.every((byte) => byte === 0)).toBe(true);
+        return chunk.fill(1 + (i % 255));
       });
-      pieces.forEach((piece, i) => expect(piece.every((byte) => byte === 1 + (i % 255))).toBe(true));
+      chunks.forEach((chunk, i) => expect(chunk.every((byte) => byte === 1 + (i % 255))).toBe(true));
     }),
     { seed: 3, numRuns: 200 },
   );
 });
 
-test('a small piece keeps one slab in memory, a large one only itself', () => {
+test('a small chunk keeps one slab in memory, a large one only itself', () => {
   const slab = new Slab();
   const [first, second] = [slab.cut(10), slab.cut(SLAB_SHARE_BYTES_MAX)];
   expect(second.buffer).toBe(first.buffer);

@@ -1,5 +1,5 @@
 /**
- * The same requests to etcd and to this node must get the same answers, field by field.
+ * The same requests to etcd and to this node must get the same responses, field by field.
  *
  * A transcript that names revisions begins with two empty stores, so that the revisions are equal. known-differences.ts
  * lists what may differ. COMPAT_SEED=1,2,3 makes these random runs only. COMPAT_OTHER=etcd compares etcd with etcd, to

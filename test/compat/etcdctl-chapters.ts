@@ -1,6 +1,6 @@
 /**
  * Commands for etcdctl 3.4 in chapters. The commands of a chapter run in order on a server that begins empty. They are
- * about the cluster's data, so any member can answer, except for those about the server itself.
+ * about the cluster's data, so any member can respond, except for those about the server itself.
  */
 
 export interface Command {
@@ -15,10 +15,10 @@ export interface Command {
 
 const c = (line: string, stdin?: string): Command => (stdin === undefined ? { line } : { line, stdin });
 
-/** A command that goes on until it has printed `lines` lines. */
+/** A command that continues until it has printed `lines` lines. */
 const until = (lines: number, line: string, stdin = ''): Command => ({ line, lines, stdin });
 
-/** etcd 3.4 lets the answer to `progress` overtake events, and two watches take turns at random. */
+/** etcd 3.4 lets the response to `progress` overtake events, and two watches take turns at random. */
 const inAnyOrder = (command: Command): Command => ({ ...command, inAnyOrder: true });
 
 const inEachFormat = (line: string): readonly Command[] =>

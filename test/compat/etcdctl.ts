@@ -16,7 +16,7 @@ const STRANGERS: readonly (readonly [RegExp, string])[] = [
   [/\b\d{15,20}\b/g, '<id>'],
   [/\b[0-9a-f]{13,16}\b/g, '<id>'],
   [/127\.0\.0\.1:\d+/g, '<address>'],
-  // The remaining time of a lease, which may pass between two questions.
+  // The remaining time of a lease, which may pass between two requests.
   [/remaining\(\d+s\)/g, 'remaining(some)'],
   [/"ttl":\d+/g, '"ttl":some'],
   [/^"TTL" : \d+$/gm, '"TTL" : some'],

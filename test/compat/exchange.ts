@@ -63,7 +63,7 @@ export type AuthMethod =
   | 'RoleRevokePermission';
 
 export type Until =
-  /** This many answers more. */
+  /** This many responses more. */
   | { readonly answers: number }
   /** Each of these watches (by id) has been told this revision, or a later one. */
   | { readonly reached: Readonly<Record<number, number>> }
@@ -121,7 +121,7 @@ export const proclaim = (leader: Fields | undefined, value: string): Step => cal
 export const leader = (name: string): Step => call('Leader', { name });
 export const resign = (leader?: Fields): Step => call('Resign', { leader });
 
-/** Asks, on a stream of its own; the answer is read when it should be there. */
+/** Asks, on a stream of its own; the response is read when it should be there. */
 export const begin = (stream: string, method: WaitingMethod, request: Fields): readonly Step[] => [
   open(stream, method),
   { kind: 'send', stream, request },

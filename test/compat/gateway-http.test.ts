@@ -79,10 +79,10 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     { method: 'PUT', path: '/v3/kv/range', body: {}, status: 501, code: 12 },
     { method: 'HEAD', path: '/v3/kv/range', status: 501, code: undefined },
   ])('$method $path is an error in JSON', async ({ status, code, ...asked }) => {
-    const answer = { status, location: null, code };
-    expect(await ask(ours.server, asked)).toEqual(answer);
+    const response = { status, location: null, code };
+    expect(await ask(ours.server, asked)).toEqual(response);
     // Older versions answer in plain text.
-    if (etcdMinor() >= 6) expect(await ask(theirs.server, asked)).toEqual(answer);
+    if (etcdMinor() >= 6) expect(await ask(theirs.server, asked)).toEqual(response);
   });
 
   test.each(['1', 'S', '1s', '1.5S', '0S', '10S', ''])('Grpc-Timeout: %s', async (timeout) => {
@@ -119,11 +119,11 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
       expect((await compared({ ...range, headers: { [name]: 'a-token-of-nobody' } })).status).toBe(401);
     }
     expect((await compared(range)).status).toBe(400);
-    const refused = await fetch(`http://${ours.server.endpoint}/v3/kv/range`, {
+    const rejected = await fetch(`http://${ours.server.endpoint}/v3/kv/range`, {
       method: 'POST',
       headers: { Authorization: 'a-token-of-nobody' },
       body: JSON.stringify(range.body),
     });
-    expect(refused.headers.get('www-authenticate')).toBe('etcdserver: invalid auth token');
+    expect(rejected.headers.get('www-authenticate')).toBe('etcdserver: invalid auth token');
   });
 });

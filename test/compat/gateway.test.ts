@@ -1,6 +1,6 @@
 /**
- * Sends the same JSON requests to watchraft and to the etcd of the PATH, and compares the answers. The text of an error
- * is in `message`, and up to etcd 3.5 also in `error`. Watchraft writes both.
+ * Sends the same JSON requests to watchraft and to the etcd of the PATH, and compares the responses. The text of an
+ * error is in `message`, and up to etcd 3.5 also in `error`. Watchraft writes both.
  */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -167,7 +167,7 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     else expect(comparable(actual)).toEqual(comparable(expected));
   });
 
-  test('a watch goes on after its client has finished its request', async () => {
+  test('a watch continues after its client has finished its request', async () => {
     const watched = async (server: ServerProcess): Promise<unknown[]> => {
       const create = { key: base64('w'), range_end: base64('x'), prev_kv: true };
       const stream = streamed(server, '/v3/watch', JSON.stringify({ create_request: create }));
@@ -191,9 +191,9 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     expect(JSON.stringify(expected[1])).toContain('"canceled":true,"compact_revision":"3"');
   });
 
-  test('a snapshot is sent in pieces', async () => {
-    const pieces = (await post(ours.server, '/v3/maintenance/snapshot', '{}')).lines as { result: { blob: string } }[];
-    expect(Buffer.from(pieces.at(-1)?.result.blob ?? '', 'base64')).toHaveLength(32);
+  test('a snapshot is sent in chunks', async () => {
+    const chunks = (await post(ours.server, '/v3/maintenance/snapshot', '{}')).lines as { result: { blob: string } }[];
+    expect(Buffer.from(chunks.at(-1)?.result.blob ?? '', 'base64')).toHaveLength(32);
   });
 
   test('with auth, the token in Authorization identifies the caller', async () => {

@@ -1,12 +1,12 @@
 /**
- * Every place where watchraft may answer otherwise than etcd. docs/compatibility.md lists those of the newest etcd for
+ * Every place where watchraft may respond otherwise than etcd. docs/compatibility.md lists those of the newest etcd for
  * users.
  *
  * The references are Debian's etcd 3.4 and etcd 3.7 (vitest.config.ts). Some differences
  * are those of old versions only.
  *
- * - FORGIVEN: a method whose answer, or a field of it, is not compared.
- * - DIFFERENCES: a step of a transcript names the difference. `expected` turns etcd's answer into the right one.
+ * - FORGIVEN: a method whose response, or a field of it, is not compared.
+ * - DIFFERENCES: a step of a transcript names the difference. `expected` turns etcd's response into the right one.
  */
 
 import { ERRORS, Status } from '../../src/base/index.ts';
@@ -52,11 +52,11 @@ interface Difference {
   readonly why: string;
   /** Watchraft's answer where etcd's is `reference`. */
   expected(reference: Outcome): Outcome;
-  /** Returns the part of an answer that is compared. Default: all of it. */
+  /** Returns the part of a response that is compared. Default: all of it. */
   comparable?(outcome: Outcome): Outcome;
 }
 
-const answers = (outcome: Outcome): readonly Answer[] => ('answers' in outcome ? outcome.answers : []);
+const responses = (outcome: Outcome): readonly Answer[] => ('answers' in outcome ? outcome.answers : []);
 
 export type DifferenceName =
   | 'orderOfFaults'
@@ -72,9 +72,9 @@ export type DifferenceName =
   | 'deadLease'
   | 'noPasswordUser';
 
-/** The answer to a watch that is rejected. */
+/** The response to a watch that is rejected. */
 const refusedWatch = (reference: Outcome, reason: string): Outcome => ({
-  answers: answers(reference).map(({ header = {} }) => ({
+  answers: responses(reference).map(({ header = {} }) => ({
     header,
     watch_id: -1,
     created: true,
@@ -90,7 +90,7 @@ const FAULTS: ReadonlySet<string> = new Set(
 
 const NO_SUCH_WATCH = 'mvcc: watcher does not exist';
 
-/** Joins successive answers with events for the same watch, however they were divided. */
+/** Joins successive responses with events for the same watch, however they were divided. */
 function joined(all: readonly Answer[]): readonly Answer[] {
   const rest: Answer[] = [];
   for (const { fragment: _, ...answer } of all) {
@@ -139,7 +139,7 @@ export const DIFFERENCES: Readonly<Record<DifferenceName, Difference>> = {
   catchUpSlices: {
     why: 'while a watch catches up, watchraft limits its responses in bytes and time, too, not only in revisions',
     expected: (reference) => reference,
-    comparable: (outcome) => ({ ...outcome, answers: joined(answers(outcome)) }),
+    comparable: (outcome) => ({ ...outcome, answers: joined(responses(outcome)) }),
   },
   orderOfFaults: {
     why: '3.4 checks all puts of a transaction before its ranges, 3.6 checks the operations in order',
@@ -153,7 +153,7 @@ export const DIFFERENCES: Readonly<Record<DifferenceName, Difference>> = {
     why: 'etcd does not answer the cancel of an unknown id, watchraft answers every cancel',
     expected: (reference) => reference,
     comparable: (outcome) => ({
-      answers: answers(outcome).filter((answer) => answer['cancel_reason'] !== NO_SUCH_WATCH),
+      answers: responses(outcome).filter((response) => response['cancel_reason'] !== NO_SUCH_WATCH),
     }),
   },
   negativeStart: {

@@ -24,12 +24,12 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     for (const server of servers) await server[Symbol.asyncDispose]();
   });
 
-  /** Expects the answer from watchraft, and from etcd if it is version 3.`since` or later. */
-  async function expectFrom(since: number, ask: (server: ServerProcess) => Promise<unknown>, answer: unknown) {
+  /** Expects the response from watchraft, and from etcd if it is version 3.`since` or later. */
+  async function expectFrom(since: number, ask: (server: ServerProcess) => Promise<unknown>, response: unknown) {
     const [theirs, ours] = servers;
-    expect(await ask(ours.server)).toEqual(answer);
+    expect(await ask(ours.server)).toEqual(response);
     // etcd knows the version of its storage only a moment after its start.
-    if (etcdMinor() >= since) await expect.poll(() => ask(theirs.server)).toEqual(answer);
+    if (etcdMinor() >= since) await expect.poll(() => ask(theirs.server)).toEqual(response);
   }
 
   test('/debug/vars has the same parts', async () => {

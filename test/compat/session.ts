@@ -121,7 +121,7 @@ const IDENTITY_FIELDS: ReadonlySet<string> = new Set(['cluster_id', 'member_id',
 /** Longer bytes are shown by their length and hash. */
 const BYTES_SHOWN_MAX = 200;
 
-/** No answer takes this long, even on a busy machine. A transcript that waits in vain ends here. */
+/** No response takes this long, even on a busy machine. A transcript that waits in vain ends here. */
 const READ_WITHIN_MS = 60_000;
 
 interface OpenStream {
@@ -185,11 +185,11 @@ export class Session {
   }
 
   /** Remembers the token; of what it is like, the form is compared. */
-  #authenticated({ name }: Fields, answer: Answer): Answer {
-    const { token } = answer;
-    if (typeof token !== 'string' || typeof name !== 'string') return answer;
+  #authenticated({ name }: Fields, response: Answer): Answer {
+    const { token } = response;
+    if (typeof token !== 'string' || typeof name !== 'string') return response;
     this.#tokens.set(name, token);
-    return { ...answer, token: token.replace(/^[A-Za-z]{16}\.\d+$/, 'letters.index') };
+    return { ...response, token: token.replace(/^[A-Za-z]{16}\.\d+$/, 'letters.index') };
   }
 
   #tokenOf({ as: user }: Step): string {
@@ -250,17 +250,18 @@ export class Session {
   }
 }
 
-/** How many of the answers received satisfy `until`, if they do. */
+/** How many of the responses received satisfy `until`, if they do. */
 function enough(stream: OpenStream, until: Until): number | undefined {
   if ('end' in until) return undefined;
   if ('answers' in until) return stream.received.length >= until.answers ? until.answers : undefined;
   if ('created' in until) {
-    return countTo(stream.received, (answer) => answer['created'] === true && watchOf(answer) === until.created);
+    return countTo(stream.received, (response) => response['created'] === true && watchOf(response) === until.created);
   }
   const counts = Object.entries(until.reached).map(([watch, revision]) =>
     countTo(
       stream.received,
-      (answer) => watchOf(answer) === Number(watch) && lastRevision(answer) >= revision && answer['fragment'] !== true,
+      (response) =>
+        watchOf(response) === Number(watch) && lastRevision(response) >= revision && response['fragment'] !== true,
     ),
   );
   return counts.reduce(
@@ -269,18 +270,18 @@ function enough(stream: OpenStream, until: Until): number | undefined {
   );
 }
 
-/** How many answers there are up to and with the first one that is meant. */
-function countTo(answers: readonly Answer[], isMeant: (answer: Answer) => boolean): number | undefined {
-  const at = answers.findIndex(isMeant);
+/** How many responses there are up to and with the first one that is meant. */
+function countTo(responses: readonly Answer[], isMeant: (response: Answer) => boolean): number | undefined {
+  const at = responses.findIndex(isMeant);
   return at === -1 ? undefined : at + 1;
 }
 
-function watchOf(answer: Answer): number {
-  return Number(answer['watch_id'] ?? 0);
+function watchOf(response: Answer): number {
+  return Number(response['watch_id'] ?? 0);
 }
 
-function lastRevision(answer: Answer): number {
-  const events = answer['events'] as readonly { readonly kv: { readonly mod_revision: number } }[] | undefined;
+function lastRevision(response: Answer): number {
+  const events = response['events'] as readonly { readonly kv: { readonly mod_revision: number } }[] | undefined;
   return events?.at(-1)?.kv.mod_revision ?? 0;
 }
 
@@ -288,8 +289,8 @@ function lastRevision(answer: Answer): number {
  * Answers of one watch stay in their order; those of different watches are put in order of their ids. etcd notifies the
  * watches of a key in the order of a hash map, and lets confirmations and events through one door at random.
  */
-function inOrder(answers: Answer[]): Answer[] {
-  return answers
+function inOrder(responses: Answer[]): Answer[] {
+  return responses
     .map((answer, at) => ({ answer, at }))
     .sort((a, b) => watchOf(a.answer) - watchOf(b.answer) || a.at - b.at)
     .map(({ answer }) => answer);

@@ -159,11 +159,11 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await other.getByText('newest').waitFor();
     // Nor is deleted what somebody has changed since the question was asked.
     await other.getByRole('button', { name: 'Delete' }).click();
-    const question = other.getByRole('dialog', { name: 'Delete this key?' });
+    const request = other.getByRole('dialog', { name: 'Delete this key?' });
     expect(await faultsOf(other)).toEqual([]);
     await client.put('/config/colour', 'yellow');
-    await question.getByRole('button', { name: 'Delete' }).click();
-    await question.getByRole('alert').getByText('It was not deleted').waitFor();
+    await request.getByRole('button', { name: 'Delete' }).click();
+    await request.getByRole('alert').getByText('It was not deleted').waitFor();
     expect(await valueNow()).toBe('yellow');
     await close(one);
     await close(other);
@@ -250,7 +250,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await close(page);
   });
 
-  test('a watch that ends within history goes on behind its last event', async () => {
+  test('a watch that ends within history continues behind its last event', async () => {
     const page = await chromium.open(members.url(0));
     const results = [{ created: true }, { events: [{ kv: { key: btoa('/k'), mod_revision: '7' } }] }];
     const lines = results.map((result) => `${JSON.stringify({ result: { header: { revision: '90' }, ...result } })}\n`);

@@ -177,14 +177,14 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     const [kv] = (await client.get('/a')).kvs;
     expect(kv === undefined ? undefined : textOf(kv.value)).toBe('kept');
     // Other programs are not restricted: curl sends no header of a page.
-    const answer = await fetch(`${member}/v3/kv/put`, { method: 'POST', body: JSON.stringify(put) });
-    expect(answer.status).toBe(200);
+    const response = await fetch(`${member}/v3/kv/put`, { method: 'POST', body: JSON.stringify(put) });
+    expect(response.status).toBe(200);
     await other.context().close();
     await rebound.context().close();
   });
 });
 
-test('the answer to curl, the size of the page, and turning it off', async () => {
+test('the response to curl, the size of the page, and turning it off', async () => {
   await using members = await Members.start(takePorts(), 1);
   const origin = `http://127.0.0.1:${members.port(0)}`;
   const plain = await fetch(origin);

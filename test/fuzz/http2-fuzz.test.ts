@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { fuzzOnce } from './http2-fuzz.ts';
 
-/** A few seconds. `npm run fuzz -- --minutes 10` goes on where this ends. */
+/** A few seconds. `npm run fuzz -- --minutes 10` continues where this ends. */
 const CONVERSATIONS = 1000;
 
 test('nearly valid conversations do no harm', async () => {

@@ -100,15 +100,15 @@ export class ApiServer {
     }
   }
 
-  /** Rejects if no answer comes. */
+  /** Rejects if no response comes. */
   call(method: string, path: string, body?: KubeObject): Promise<Answer> {
     return new Promise((resolve, reject) => {
       const signal = AbortSignal.timeout(CALL_WITHIN_MS);
       const asked = request({ ...this.#options(method, path), signal }, (response) => {
         response.setEncoding('utf8');
         let text = '';
-        response.on('data', (piece: string) => {
-          text += piece;
+        response.on('data', (chunk: string) => {
+          text += chunk;
         });
         response.on('error', reject);
         response.on('end', () => {

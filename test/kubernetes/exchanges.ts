@@ -11,9 +11,9 @@ const PAGE = 7;
 export async function exchanges(server: ApiServer): Promise<readonly string[]> {
   const said: string[] = [];
   const ask = async (method: string, path: string, body?: KubeObject): Promise<Answer> => {
-    const answer = await server.call(method, path, body);
-    said.push(`${method} ${path.replaceAll(/(continue|resourceVersion)=[^&]+/g, '$1=…')}: ${comparable(answer)}`);
-    return answer;
+    const response = await server.call(method, path, body);
+    said.push(`${method} ${path.replaceAll(/(continue|resourceVersion)=[^&]+/g, '$1=…')}: ${comparable(response)}`);
+    return response;
   };
   await ask('POST', '/api/v1/namespaces', { metadata: { name: 'exchanges' } });
   for (let i = 0; i < 30; i++) {

@@ -43,11 +43,11 @@ async function on<T>(
 const program = kubeApiserver();
 const problems: string[] = [];
 const said = await on(command, async (server, cluster) => {
-  const answers = await exchanges(server);
+  const responses = await exchanges(server);
   const outcome = await trouble(server, cluster, minutes * 60_000);
   console.log(`${outcome.counted} counted, ${outcome.events} events heard, while members were killed`);
   problems.push(...outcome.problems);
-  return answers;
+  return responses;
 });
 if (hasEtcd()) {
   const expected = await on(['etcd'], exchanges);

@@ -39,7 +39,7 @@ export class Reflector {
     this.#ending.abort();
   }
 
-  /** Whether it has heard of this revision, by an event or a bookmark. */
+  /** Whether it has learned of this revision, by an event or a progress notification. */
   hasReached(revision: number): boolean {
     return this.#revision >= revision;
   }

@@ -71,7 +71,7 @@ export async function trouble(server: ApiServer, cluster: LocalCluster, millisec
 
 interface Tally {
   readonly sure: number;
-  /** Whether these were counted is not known: no answer came, or one that says so. */
+  /** Whether these were counted is not known: no response came, or one that says so. */
   readonly perhaps: number;
 }
 

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
 import { cpuWait } from '../../src/ops/cpu-wait.ts';
 
-test('a thread that waits for a processor is measured', async () => {
+test('a thread that waits for a core is measured', async () => {
   const waitedMs = cpuWait();
   if (process.platform !== 'linux') {
     expect(waitedMs()).toBe(0);

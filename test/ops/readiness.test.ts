@@ -28,9 +28,9 @@ test('the service manager is told that the member is ready', async () => {
     const logger = new MemoryLogger();
     try {
       await once(lines, 'line');
-      const heard = once(lines, 'line');
+      const received = once(lines, 'line');
       await notifyReady({ NOTIFY_SOCKET: path }, logger);
-      expect(await heard).toEqual(['READY=1']);
+      expect(await received).toEqual(['READY=1']);
       expect(logger.entries).toEqual([]);
     } finally {
       manager.kill();

@@ -139,7 +139,7 @@ test('reads beyond the limit are rejected; one answered heartbeat serves all tha
   expect(raft.ready().reads).toEqual(tickets.map((requestId) => ({ requestId, index: 2 })));
 });
 
-test('forwarded reads and proposals are bounded, and given up without an answer', () => {
+test('forwarded reads and proposals are bounded, and given up without a response', () => {
   const raft = follower({ readsWaitingMax: 1, forwardsWaitingMax: 1 });
   const read = raft.readIndex();
   expect(raft.readIndex()).toBeUndefined();
@@ -152,7 +152,7 @@ test('forwarded reads and proposals are bounded, and given up without an answer'
     hear(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 });
     if (i < 9) expect(raft.readIndex()).toBeUndefined();
   }
-  // `settle` has taken the outcomes with it; what counts is that there is room again.
+  // `settle` has taken the outcomes with it; what counts is that there is space again.
   expect(raft.readIndex()).not.toBe(read);
   expect(raft.propose([bytesOf('z')]).kind).toBe('forwarded');
 });
@@ -252,7 +252,7 @@ test('wrong use is an error', () => {
   expect(() => start(bootstrapped(['1'], bytesOf('')), { heartbeatTicks: 10 })).toThrow('must be above heartbeatTicks');
 });
 
-test('a patient member hears of a commit with the next entries, when it is due, or when it waits for it', () => {
+test('a patient member learns of a commit with the next entries, when it is due, or when it waits for it', () => {
   const raft = leader();
   const accept = (index: number, lazyCommit: boolean) => {
     return ofKind(hear(raft, '2', { kind: 'appendEntriesAccepted', index, lazyCommit }), 'appendEntries')
@@ -281,13 +281,13 @@ test('a patient member hears of a commit with the next entries, when it is due, 
   propose();
   expect(accept(6, true)).toEqual([]);
   hear(raft, '2', { kind: 'readIndex', requestId: 1 });
-  const answer = hear(raft, '3', { kind: 'heartbeatResponse', round: 1 });
-  expect(ofKind(answer, 'readIndexResponse')).toMatchObject([{ to: '2', index: 6 }]);
-  const told = ofKind(answer, 'appendEntries').filter(({ to }) => to === '2');
-  expect(told).toMatchObject([{ commit: 6, entries: [] }]);
+  const response = hear(raft, '3', { kind: 'heartbeatResponse', round: 1 });
+  expect(ofKind(response, 'readIndexResponse')).toMatchObject([{ to: '2', index: 6 }]);
+  const notified = ofKind(response, 'appendEntries').filter(({ to }) => to === '2');
+  expect(notified).toMatchObject([{ commit: 6, entries: [] }]);
 });
 
-test('a removed member is served until it has heard of its removal', () => {
+test('a removed member is served until it has learned of its removal', () => {
   const raft = leader();
   raft.proposeConfigurationChange({ kind: 'change', changes: [{ kind: 'remove', id: '3' }] }, bytesOf(''));
   const sent = ofKind(settle(raft), 'appendEntries');
@@ -295,8 +295,8 @@ test('a removed member is served until it has heard of its removal', () => {
     ['2', 1],
     ['3', 1],
   ]);
-  const told = ofKind(hear(raft, '2', { kind: 'appendEntriesAccepted', index: 3 }), 'appendEntries');
-  expect(told.map(({ to, commit }) => [to, commit])).toEqual([
+  const notified = ofKind(hear(raft, '2', { kind: 'appendEntriesAccepted', index: 3 }), 'appendEntries');
+  expect(notified.map(({ to, commit }) => [to, commit])).toEqual([
     ['2', 3],
     ['3', 3],
   ]);
@@ -348,7 +348,7 @@ function appendOne(raft: Raft, index: number): void {
   });
 }
 
-test('a follower whose disk hangs takes only so much, and goes on when it writes again', () => {
+test('a follower whose disk hangs takes only so much, and continues when it writes again', () => {
   const raft = follower({ unwrittenBytesMax: 1000 });
   const writes: number[] = [];
   for (let index = 2; index < 10; index++) {
@@ -366,7 +366,7 @@ test('a follower whose disk hangs takes only so much, and goes on when it writes
   expect(raft.status().lastIndex).toBe(6);
 });
 
-test('a follower whose state machine is stuck takes only so much, and goes on with it', () => {
+test('a follower whose state machine is stuck takes only so much, and continues with it', () => {
   const raft = follower({ unappliedBytesMax: 1000 });
   for (let index = 2; index < 10; index++) {
     appendOne(raft, index);

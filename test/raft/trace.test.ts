@@ -12,7 +12,7 @@ const REWRITE = process.env['RAFT_REWRITE'] === '1';
 test.each(readdirSync(FOLDER).sort())('%s', (name) => {
   const path = new URL(name, FOLDER);
   const document = readFileSync(path, 'utf8');
-  const told = retold(document);
-  if (REWRITE) writeFileSync(path, told);
-  else expect(told).toBe(document);
+  const notified = retold(document);
+  if (REWRITE) writeFileSync(path, notified);
+  else expect(notified).toBe(document);
 });

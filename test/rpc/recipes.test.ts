@@ -53,7 +53,7 @@ afterEach(() => {
   member.watchable.stop();
 });
 
-/** A call under way: what came of it, if anything yet. */
+/** A call in flight: what came of it, if anything yet. */
 interface Waiting<T> {
   readonly call: FakeCall;
   answer?: T;
@@ -68,7 +68,7 @@ interface Class<T> {
 function begin<Q, A>(
   name: string,
   request: Class<Q>,
-  answer: { decode(bytes: Uint8Array): A },
+  response: { decode(bytes: Uint8Array): A },
   fields: object,
 ): Waiting<A> {
   const method = methods.get(name);
@@ -77,7 +77,7 @@ function begin<Q, A>(
   const waiting: Waiting<A> = { call: newCall() };
   void (async () => {
     try {
-      waiting.answer = answer.decode(
+      waiting.answer = response.decode(
         joined(await handler(request.encode(request.fromObject(fields)).finish(), waiting.call)),
       );
     } catch (error) {
@@ -130,7 +130,7 @@ async function keys(): Promise<string[]> {
   return result.kvs.map((kv) => text(pb.RangeResponse.decode(kvField(kv)).kvs?.[0]?.key));
 }
 
-/** A RangeResponse with nothing but this pair: field 2. */
+/** A RangeResponse with nothing but this key-value: field 2. */
 function kvField(kv: Uint8Array): Uint8Array {
   return Buffer.concat([Buffer.from([0x12, kv.length]), kv]);
 }

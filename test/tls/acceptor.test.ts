@@ -49,7 +49,7 @@ function serve(options: Partial<ServeOptions> = {}): Promise<TlsPort> {
   return serveTls({ ...options, files: { ...files, ...options.files } });
 }
 
-/** Serves clients of the authority only. */
+/** Serves clients of the CA only. */
 function serveKnown(options: Partial<ServeOptions> = {}): Promise<TlsPort> {
   const authorities = server.write(`ca-${names++}`, ca.cert);
   return serve({ requireCertificate: true, ...options, files: { authorities, ...options.files } });
@@ -59,9 +59,9 @@ describe('both protocols', () => {
   test('share a port: clients that offer HTTP/2 get it, others get HTTP/1', async () => {
     await using port = await serve();
     const client = new WireClient(port.port, { ca: ca.cert });
-    const answer = await client.unary(WHO, Buffer.from(''));
+    const response = await client.unary(WHO, Buffer.from(''));
     client.close();
-    expect(answer).toMatchObject({ code: 0, messages: [Buffer.from('nobody')] });
+    expect(response).toMatchObject({ code: 0, messages: [Buffer.from('nobody')] });
     expect(await askHttp(port.port)).toMatch(/200 OK[^]*hello$/);
     expect(await askHttp(port.port, { ALPNProtocols: ['http/1.1'] })).toMatch(/200 OK[^]*hello$/);
     expect(await shakeHands(port.port, { ALPNProtocols: ['http/1.1', 'h2'] })).toMatchObject({ alpn: 'h2' });
@@ -82,9 +82,9 @@ describe('both protocols', () => {
     async (wire, commonName, seen) => {
       await using port = await serveKnown({ wire });
       const client = new WireClient(port.port, { ca: ca.cert, ...(await ca.issue({ commonName })) });
-      const answer = await client.unary(WHO, Buffer.from(''));
+      const response = await client.unary(WHO, Buffer.from(''));
       client.close();
-      expect(answer).toMatchObject({ code: 0, messages: [Buffer.from(seen)] });
+      expect(response).toMatchObject({ code: 0, messages: [Buffer.from(seen)] });
     },
   );
 });
@@ -168,9 +168,9 @@ describe('a client must show a certificate', () => {
   test.each(cases)('%s', async (_, issue, options, problem) => {
     await using port = await serveKnown(options);
     const shown = await issue();
-    const heard = await askHttp(port.port, shown).catch(() => '');
-    if (problem === undefined) expect(heard).toMatch(/hello$/);
-    else expect(heard).toBe('');
+    const received = await askHttp(port.port, shown).catch(() => '');
+    if (problem === undefined) expect(received).toMatch(/hello$/);
+    else expect(received).toBe('');
     expect(port.refused.map(({ error }) => error)).toEqual(
       problem === undefined ? [] : [expect.stringContaining(problem)],
     );
@@ -208,7 +208,7 @@ describe('a client must show a certificate', () => {
 });
 
 describe('who does not speak TLS', () => {
-  test('gets an answer if it speaks HTTP, and is cut off otherwise', async () => {
+  test('gets a response if it speaks HTTP, and is cut off otherwise', async () => {
     await using port = await serve();
     const other = await dial(port.port);
     expect(await askPlain(port.port, 'GET /hello HTTP/1.1\r\n\r\n')).toBe(
@@ -222,9 +222,9 @@ describe('who does not speak TLS', () => {
       expect.stringMatching(/wrong version|unexpected|record|packet|length/),
     ]);
     expect(port.refused[0]?.address).toMatch(/^127\.0\.0\.1:\d+$/);
-    const heard = once(other, 'data');
+    const received = once(other, 'data');
     other.write('GET /hello HTTP/1.0\r\n\r\n');
-    expect(String((await heard)[0])).toMatch(/200 OK/);
+    expect(String((await received)[0])).toMatch(/200 OK/);
     other.destroy();
   });
 
@@ -262,11 +262,11 @@ describe('who does not speak TLS', () => {
 });
 
 test('a TLS client on a plain port is cut off and reported', async () => {
-  const refused: unknown[] = [];
-  const port = await plainPort((one) => refused.push(one));
+  const rejected: unknown[] = [];
+  const port = await plainPort((one) => rejected.push(one));
   const { port: number } = await port.listen('127.0.0.1', 0);
   await expect(dial(number)).rejects.toThrow();
-  expect(refused).toMatchObject([{ error: 'TLS on a port that does not speak it' }]);
+  expect(rejected).toMatchObject([{ error: 'TLS on a port that does not speak it' }]);
   expect(await askPlain(number, 'GET /hello HTTP/1.0\r\n\r\n')).toMatch(/hello$/);
   await port.close(0);
 });

@@ -28,7 +28,7 @@ const files = (): CertificateFiles => new CertificateFiles(join(directory, Strin
 const load = (given: CredentialFiles, logger = SILENT_LOGGER): Credentials =>
   new Credentials({ purpose: 'test', files: given, protocol: PROTOCOL, clock: new SteppedClock(), logger });
 
-test('new connections get a new certificate, and old ones go on', async () => {
+test('new connections get a new certificate, and old ones continue', async () => {
   const clock = new SteppedClock();
   const made = files();
   const pair = await made.issue({ commonName: 'one', hosts: HOSTS });
@@ -37,9 +37,9 @@ test('new connections get a new certificate, and old ones go on', async () => {
   const client = new WireClient(port.port, { ca: (await authority()).cert });
   const stream = client.duplex('/test.Test/Watch');
   const said = async (text: string): Promise<string> => {
-    const heard = once(stream, 'data');
+    const received = once(stream, 'data');
     stream.write(Buffer.from(text));
-    return String((await heard)[0]);
+    return String((await received)[0]);
   };
   expect(await said('before')).toBe('before');
   const before = await shakeHands(port.port);
@@ -149,14 +149,14 @@ describe('unusable files are named', () => {
     const { cert, key } = await made.issue({ commonName: 'one' });
     const nothing = { flag: 'cert-file', path: made.path('nothing') };
     const garbage = made.write('garbage', 'garbage');
-    const damaged = made.write('damaged', '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n');
+    const corrupt = made.write('damaged', '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n');
     const other = made.write('other', (await (await authority()).issue({ commonName: 'x', ownKey: true })).key);
     const cases: readonly [CredentialFiles, string][] = [
       [{ cert }, `--cert-file ${cert.path} is given without its key`],
       [{ key }, `--key-file ${key.path} is given without its certificate`],
       [{ cert: nothing, key }, `--cert-file ${nothing.path} cannot be read: ENOENT`],
       [{ cert: garbage, key }, `--garbage ${garbage.path} has no certificate: it is neither PEM nor DER`],
-      [{ cert: damaged, key }, `--damaged ${damaged.path} has a certificate that cannot be read`],
+      [{ cert: corrupt, key }, `--damaged ${corrupt.path} has a certificate that cannot be read`],
       [{ cert, key: garbage }, `--garbage ${garbage.path} has no private key: it is neither PEM nor DER`],
       [{ cert, key: other }, `--other ${other.path} is not the key of --cert-file ${cert.path}`],
       [{ cert, key, authorities: key }, `--key-file ${key.path} has no certificate: it has PRIVATE KEY`],

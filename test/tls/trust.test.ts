@@ -1,4 +1,4 @@
-/** Which certificates are accepted, by the trusted authorities and their revocation lists. */
+/** Which certificates are accepted, by the trusted CAs and their revocation lists. */
 
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
@@ -49,7 +49,7 @@ function serve(options: Partial<ServeOptions>): Promise<TlsPort> {
 const isLetIn = async (port: TlsPort, shown: Issued): Promise<boolean> =>
   (await askHttp(port.port, shown).catch(() => '')).endsWith('hello');
 
-describe('a trusted issuing authority without its root', () => {
+describe('a trusted issuing CA without its root', () => {
   test('accepts its own clients only, also after the files were read again', async () => {
     const clock = new SteppedClock();
     const made = files();
@@ -104,7 +104,7 @@ describe('a revocation list', () => {
     );
   });
 
-  test('past its date rejects all certificates of its authority with --strict-crl-check', async () => {
+  test('past its date rejects all certificates of its CA with --strict-crl-check', async () => {
     const { list } = await revoking(new Date(Date.now() - DAY_MS));
     const needsCurrentLists = true;
     await using port = await serve({
@@ -116,7 +116,7 @@ describe('a revocation list', () => {
     expect(await isLetIn(port, await root.issue({ commonName: 'of the root' }))).toBe(true);
   });
 
-  test('of the root can revoke an authority with all its clients', async () => {
+  test('of the root can revoke a CA with all its clients', async () => {
     const revoked = files().write('crl', issuer.revoke([]) + root.revoke([issuer.cert]));
     await using port = await serve({ files: { authorities: certificates(), revoked } });
     expect(await isLetIn(port, client)).toBe(false);

@@ -91,7 +91,7 @@ describe('writes', () => {
     expect(texts(checkWrites(good.slice(1), log))).toEqual(['1 was put at revision 2 by nobody']);
   });
 
-  test('a swap that had an effect although its answer says that it had none', () => {
+  test('a swap that had an effect although its response says that it had none', () => {
     const operations = [...good.slice(0, 3), swap('b', ['x', '3'], { swapped: false, seen: '2' }, [6, 7], 4)];
     expect(texts(checkWrites(operations, log))).toEqual(['3 was not to be swapped in, and is there at revision 5']);
   });
@@ -105,7 +105,7 @@ describe('writes', () => {
     ]);
   });
 
-  test('an unanswered delete may be there, one that was never asked for may not', () => {
+  test('an unanswered delete may be there, one that was never requested may not', () => {
     const twice = logOf([wrote('a', '1')], [deleted('a')]);
     const first = put('a', '1', [0, 1], 2);
     expect(texts(checkWrites([first, unanswered(del('a', false, [2, 2]))], twice))).toEqual([]);
@@ -135,13 +135,13 @@ describe('reads', () => {
     expect(texts(checkReads([...writes, ...reads], log))).toEqual([]);
   });
 
-  test('an answer that does not match its revision', () => {
+  test('a response that does not match its revision', () => {
     expect(texts(checkReads([...writes, read('a', '2', [6, 7], 4)], log))).toEqual([
       'a read of a at revision 4 saw 2, where there is undefined',
     ]);
   });
 
-  test('an answer from a revision that is too old', () => {
+  test('a response from a revision that is too old', () => {
     expect(texts(checkReads([...writes, read('a', '2', [6, 7], 3)], log))).toEqual([
       'a read of a is of revision 3, after 4 was acknowledged',
     ]);

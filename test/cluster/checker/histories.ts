@@ -58,7 +58,7 @@ export const swap = (
   ...answered(time, revision),
 });
 
-/** The same operation without an answer. */
+/** The same operation without a response. */
 export function unanswered<T extends Operation>(operation: T): T {
   return { ...operation, outcome: 'unknown', completedAt: Infinity, revision: 0 };
 }

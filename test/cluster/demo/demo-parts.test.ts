@@ -122,13 +122,13 @@ describe('what is shown', () => {
   });
 
   test('one line on a terminal, redrawn at most ten times a second', () => {
-    const pieces: string[] = [];
-    const bar = new ProgressBar({ write: (text) => pieces.push(text), isTTY: true }, 'load', 1000, 0);
+    const chunks: string[] = [];
+    const bar = new ProgressBar({ write: (text) => chunks.push(text), isTTY: true }, 'load', 1000, 0);
     for (let i = 1; i <= 1000; i++) bar.to(i, i);
     bar.finish(1000);
-    expect(pieces.length).toBeLessThanOrEqual(11);
-    expect(pieces.every((piece) => piece.startsWith('\r'))).toBe(true);
-    expect(pieces.at(-1)?.endsWith('\n')).toBe(true);
+    expect(chunks.length).toBeLessThanOrEqual(11);
+    expect(chunks.every((chunk) => chunk.startsWith('\r'))).toBe(true);
+    expect(chunks.at(-1)?.endsWith('\n')).toBe(true);
   });
 
   test('numbers and tables', () => {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { keyOfStanza, type Package, parsePackages } from '../../../cluster/demo/packages.ts';
 
-async function parse(pieces: readonly string[]): Promise<readonly Package[]> {
+async function parse(chunks: readonly string[]): Promise<readonly Package[]> {
   async function* text(): AsyncGenerator<string, void, undefined> {
-    yield* pieces;
+    yield* chunks;
   }
   const found: Package[] = [];
   for await (const one of parsePackages(text())) found.push(one);
@@ -21,7 +21,7 @@ test('a stanza gives its section and its name', () => {
   expect(keyOfStanza('Section: libs\n Package: not a field\nX-Package: no')).toBeUndefined();
 });
 
-test('text is divided at empty lines, wherever its pieces end', async () => {
+test('text is divided at empty lines, wherever its chunks end', async () => {
   const text = `${A}\n\n${B}\n\n${C}\n\n`;
   const whole = await parse([text]);
   expect(whole.map(({ key }) => key)).toEqual([
@@ -31,10 +31,10 @@ test('text is divided at empty lines, wherever its pieces end', async () => {
   ]);
   expect(whole[0]?.stanza).toBe(A);
   for (let size = 1; size < 40; size++) {
-    const pieces = Array.from({ length: Math.ceil(text.length / size) }, (_, i) =>
+    const chunks = Array.from({ length: Math.ceil(text.length / size) }, (_, i) =>
       text.slice(i * size, (i + 1) * size),
     );
-    expect(await parse(pieces)).toEqual(whole);
+    expect(await parse(chunks)).toEqual(whole);
   }
 });
 

@@ -111,7 +111,7 @@ describe('planted faults are found', () => {
     expect(findingsOf(changed, store)).toEqual(['b has another value or version in the store, at the same revision 6']);
   });
 
-  test('a previous pair that is missing or wrong', () => {
+  test('a previous key-value that is missing or wrong', () => {
     const [first, second, third, ...rest] = events;
     if (first === undefined || second === undefined || third === undefined) throw new Error('eight events were made');
     expect(findingsOf([first, second, { ...third, previous: undefined }, ...rest], store)).toEqual([

@@ -23,7 +23,7 @@ async function until(cluster: LocalCluster, holds: (view: Awaited<ReturnType<Loc
   }
 }
 
-test('a leader that is cut off is replaced, and follows the new one when the links are healed', () =>
+test('a leader that is partitioned is replaced, and follows the new one when the links are healed', () =>
   withTemporaryDirectory(async (directory) => {
     const options = { command: commandOf(undefined), flags: FLAGS, directory, size: 3, firstPort: FIRST_PORT };
     const cluster = await LocalCluster.start(options);

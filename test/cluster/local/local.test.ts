@@ -56,14 +56,14 @@ function member(name: string, role: MemberView['role']): MemberView {
     isLearner: false,
     errors: [],
   };
-  const answers = role === 'leader' || role === 'follower';
+  const responses = role === 'leader' || role === 'follower';
   return {
     name,
     endpoint: '127.0.0.1:1',
     pid: 1,
     role,
-    status: answers ? status : undefined,
-    gauges: answers ? gauges : undefined,
+    status: responses ? status : undefined,
+    gauges: responses ? gauges : undefined,
   };
 }
 
@@ -77,7 +77,7 @@ test('the table of members has their roles', () => {
   expect(text).toContain('n1 -> n2: cut');
 });
 
-test('members that reject an unauthenticated question are shown as guarded, with what to do', () => {
+test('members that reject an unauthenticated request are shown as guarded, with what to do', () => {
   const text = viewTable({ members: [member('n1', 'guarded')], leader: undefined, term: 0 }, []);
   expect(text).toContain('ETCDCTL_USER=name:password');
   expect(text).toMatch(/n1 .*guarded/);

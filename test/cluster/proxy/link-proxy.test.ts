@@ -72,7 +72,7 @@ function closed(socket: Socket): Promise<void> {
   return new Promise((resolve) => void socket.on('close', () => resolve()));
 }
 
-/** Waits for turns of the event loop, each of which looks at the sockets of this process. */
+/** Waits for event-loop iterations, each of which looks at the sockets of this process. */
 async function turns(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setTimeout(resolve, 1));
 }
@@ -98,7 +98,7 @@ test('more bytes than the queue holds arrive whole, in order', async () => {
   expect((await read(await server, bytes.length)).equals(bytes)).toBe(true);
 });
 
-test('a client that reads late gets everything and an orderly end', async () => {
+test('a client that reads late gets everything and a graceful end', async () => {
   const { client, server } = await line(takePorts(1));
   client.pause();
   client.end();
@@ -151,7 +151,7 @@ test('a cut link hides the end of a connection', async () => {
 test('nothing reaches the member behind over a new connection while either direction is cut', async () => {
   let reached = false;
   const { client, server, back } = await line(takePorts(1), (_forth, cutBack) => cutBack.set({ cut: true }));
-  const told = server.then((socket) => {
+  const notified = server.then((socket) => {
     reached = true;
     return socket;
   });
@@ -160,7 +160,7 @@ test('nothing reaches the member behind over a new connection while either direc
   await turns(20);
   expect(reached).toBe(false);
   back.heal();
-  expect((await read(await told, 5)).toString()).toBe('hello');
+  expect((await read(await notified, 5)).toString()).toBe('hello');
 });
 
 test('a delayed link delivers bytes after the delay', async () => {

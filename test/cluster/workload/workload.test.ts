@@ -15,8 +15,8 @@ describe('values', () => {
 
   test('a corrupt value belongs to no write', () => {
     const whole = filled('w3-14');
-    for (const damaged of [whole.slice(1), whole.slice(0, -1), `${whole}x`, whole.replace(/.$/, '#'), '']) {
-      expect(nameIn(bytes(damaged))).toBe(damaged);
+    for (const corrupt of [whole.slice(1), whole.slice(0, -1), `${whole}x`, whole.replace(/.$/, '#'), '']) {
+      expect(nameIn(bytes(corrupt))).toBe(corrupt);
     }
   });
 });
@@ -139,7 +139,7 @@ describe('a follower', () => {
     expect(checkWatches([follower], log, 7, 0).findings.texts).toEqual([]);
   });
 
-  test('goes on after a compaction, with a gap', async () => {
+  test('continues after a compaction, with a gap', async () => {
     const stream = scripted(
       [{ revision: 2, events: [event(2, 'chaos/0/0', 'a')] }, new CompactedError(9)],
       [{ revision: 9, events: [event(9, 'chaos/0/0', 'b')] }],
@@ -151,7 +151,7 @@ describe('a follower', () => {
     expect(follower.failure).toBeUndefined();
   });
 
-  test('goes on without a gap if it has been told of all that is compacted', async () => {
+  test('continues without a gap if it has been notified of all that is compacted', async () => {
     const stream = scripted([{ revision: 6, events: [] }, new CompactedError(5)], []);
     const follower = new Follower(PLAN, stream, new RevisionLog());
     await follower.follow();
@@ -163,9 +163,9 @@ describe('a follower', () => {
     const needless = new Follower(PLAN, scripted([new CompactedError(2)]), new RevisionLog());
     await needless.follow();
     expect(needless.failure).toBe('the revisions before 2 have been compacted');
-    const refused = new Follower(PLAN, scripted([new Error('permission denied')]), new RevisionLog());
-    await refused.follow();
-    expect(refused.failure).toBe('permission denied');
+    const rejected = new Follower(PLAN, scripted([new Error('permission denied')]), new RevisionLog());
+    await rejected.follow();
+    expect(rejected.failure).toBe('permission denied');
   });
 
   test('only watchers of all keys contribute to the log', async () => {

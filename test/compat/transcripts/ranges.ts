@@ -99,13 +99,13 @@ const revisions: readonly Step[] = [-5, -1, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11
   (revision) => [range('a', { ...ALL, revision }), range('f', { revision })],
 );
 
-const refused: readonly Step[] = [
+const rejected: readonly Step[] = [
   range(''),
   range('', { range_end: 'b' }),
   noted('no key is worse than an unknown sort', range('', { sort_order: 7 })),
   differs('unknownSort', range('a', { sort_order: 7 })),
   differs('unknownSort', range('a', { sort_order: -1 })),
-  // An unknown target makes etcd 3.4 end itself, so it cannot be asked for one.
+  // An unknown target makes etcd 3.4 end itself, so it cannot be requested one.
   noted('worse than a revision of the future', differs('unknownSort', range('a', { sort_order: 3, revision: 99 }))),
   range('a', { revision: 99, serializable: true }),
   range('a', { revision: 99, count_only: true }),
@@ -146,7 +146,7 @@ export const ranges: readonly Transcript[] = [
     name: 'range: old revisions',
     steps: [...sixKeys.slice(0, 6), del('f'), ...sixKeys.slice(6), ...revisions],
   },
-  { name: 'range: refusals', anywhere: true, steps: [put('a', '1'), ...refused, range('a')] },
+  { name: 'range: refusals', anywhere: true, steps: [put('a', '1'), ...rejected, range('a')] },
   {
     name: 'range: keys that are not text',
     anywhere: true,

@@ -1,4 +1,4 @@
-/** Locks and elections. The answer of a call that waits is read when it must have come. */
+/** Locks and elections. The response of a call that waits is read when it must have come. */
 
 import {
   begin,
@@ -24,7 +24,7 @@ import {
 const leasesOf = (...ids: readonly number[]): readonly Step[] => ids.map((ID) => grant(600, { ID }));
 const everything = (): Step => range('\0', { range_end: '\0' });
 
-/** The answer to a call that has waited for it, and how the call ended. */
+/** The response to a call that has waited for it, and how the call ended. */
 const answered = (stream: string): Step => ({ kind: 'read', stream, until: { end: true } });
 
 /** A watch that tells when those who are to wait stand in line. */

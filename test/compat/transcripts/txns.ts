@@ -31,7 +31,7 @@ const operands: readonly (readonly [target: string, field: string, values: reado
   ['LEASE', 'lease', [0, 1]],
 ];
 
-/** The answer says only whether the comparison held. */
+/** The response says only whether the comparison held. */
 const compares: readonly Step[] = operands.flatMap(([target, field, values]) =>
   results.flatMap((result) =>
     values.flatMap((value) =>
@@ -153,7 +153,7 @@ const nested: readonly Step[] = [
 
 const puts = (count: number): readonly Fields[] => Array.from({ length: count }, (_, i) => opPut(`k${i}`, '1'));
 
-const refused: readonly Step[] = [
+const rejected: readonly Step[] = [
   noted('two puts of one key', txn({ success: [opPut('a', '1'), opPut('a', '2')] })),
   noted('in the branch that is not done', txn({ failure: [opPut('a', '1'), opPut('a', '2')] })),
   noted('put and delete', txn({ success: [opPut('a', '1'), opDel('a')] })),
@@ -222,5 +222,5 @@ export const txns: readonly Transcript[] = [
   { name: 'txn: odd comparisons', anywhere: true, steps: [...someKeys, ...compareOddities] },
   { name: 'txn: operations', steps: [...someKeys, ...operations] },
   { name: 'txn: nested', anywhere: true, steps: [...someKeys, ...nested] },
-  { name: 'txn: refusals', anywhere: true, steps: [...someKeys, ...refused] },
+  { name: 'txn: refusals', anywhere: true, steps: [...someKeys, ...rejected] },
 ];

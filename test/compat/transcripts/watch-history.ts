@@ -1,4 +1,4 @@
-/** Watch: from an old revision, from a compacted one, from one to come; large answers. */
+/** Watch: from an old revision, from a compacted one, from one to come; large responses. */
 
 import {
   compact,

@@ -65,6 +65,6 @@ test.each([
   'panic->',
   'panic panic',
   'return("\\x")',
-])('%j is refused', (text) => {
+])('%j is rejected', (text) => {
   expect(() => new Terms(text, never)).toThrow(TermsError);
 });

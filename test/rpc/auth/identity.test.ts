@@ -150,7 +150,7 @@ const callOf = (who: Partial<CallContext>): CallContext => ({
   ...who,
 });
 
-test('after a signed token has expired its streams go on, but begin nothing new', async () => {
+test('after a signed token has expired its streams continue, but begin nothing new', async () => {
   const clock = new SimulatedClock();
   const jwt = tokens('HS256', undefined, clock);
   const member = new FakeMember();
