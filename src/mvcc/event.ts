@@ -73,4 +73,6 @@ export interface History {
    * The encoded pair that `event` replaced or deleted; undefined if it created the key, or if the pair was compacted.
    */
   previousOf(event: Event): Bytes | undefined;
+  /** `main` must not be below the compact revision. */
+  pin(main: number): PinnedRevision;
 }

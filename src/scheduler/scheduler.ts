@@ -52,6 +52,19 @@ export class Scheduler {
     else this.defer(task);
   }
 
+  /** Like run, for work that has a result or may throw. */
+  call<T>(work: () => T): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.run(() => {
+        try {
+          resolve(work());
+        } catch (error) {
+          reject(error);
+        }
+      });
+    });
+  }
+
   /** Queues the task behind those that wait. They run when pending I/O was handled. */
   defer(task: Task): void {
     this.#tasks.push(task);

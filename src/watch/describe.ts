@@ -3,7 +3,6 @@
 import { inRange, type Key, type KeyRange } from '../base/index.ts';
 import type { Placement } from './placement.ts';
 import type { Watcher, WatcherState, WatcherStream } from './watcher.ts';
-import type { Bucket } from './watcher-group.ts';
 
 export interface WatcherDescription {
   readonly watchId: number;
@@ -79,11 +78,9 @@ function* watchersOfKey(placement: Placement, key: Key): Generator<Watcher> {
     }
   }
   const outdated = placement.outdated.map(({ group }) => group);
-  const buckets: Bucket[] = [];
   for (const group of [...placement.reading, placement.unsynced, ...outdated, placement.synced]) {
-    group.bucketsOf(key, buckets);
+    for (const bucket of group.bucketsOf(key)) yield* bucket;
   }
-  for (const bucket of buckets) yield* bucket;
 }
 
 /** Up to `limit` watchers: victims first, then unsynced ones, then synced ones. */
@@ -127,7 +124,7 @@ function describeWatcher(placement: Placement, watcher: Watcher, now: number): W
   const behind = state === 'unsynced' || state === 'victim';
   const bytesQueued = stream.queuedBytesOf(watcher) + (watcher.unsent?.sizeBytes(watcher.prevKv) ?? 0);
   // The batch that a victim keeps has not been told, though the cursor is after it.
-  const cursor = watcher.unsent?.events[0]?.event.main ?? watcher.minRev;
+  const cursor = watcher.unsent?.firstRevision ?? watcher.minRev;
   return {
     watchId: id,
     range: { key, end },

@@ -1,80 +1,124 @@
 /**
- * The events of a revision, of a run of revisions, or of a batch of history, for one range. All watchers of the range
- * share the list. It may have half a million events and a thousand streams that get it, so everything that needs a look
- * at each event is done once for the list:
- *
- *     delete of [a, z)      [del a, del b, ... del y]  1000 bytes      s1 s2 s3 ... s1000 are told this list
+ * The events that the watchers of one range get in one response. The watchers share the list, and so share its
+ * filtering, coalescing and encoding: none of these is repeated for each of a thousand streams.
  */
 
-import type { Event } from '../mvcc/index.ts';
-import type { SharedEvent } from './shared-event.ts';
+import { type Bytes, STEP_BYTES } from '../base/index.ts';
+import type { Event, History } from '../mvcc/index.ts';
+
+/** What an event costs beside its KeyValues, in memory and on the wire. */
+const OVERHEAD_BYTES = 16;
+
+/** An event on its way to watchers: one object for all of them. */
+export class SharedEvent {
+  readonly event: Event;
+  /** The encoded KeyValue that the event replaced or deleted, if it was fetched and there was one. */
+  previous: Bytes | undefined = undefined;
+  /** Undefined once the previous KeyValue was fetched. */
+  #history: Pick<History, 'previousOf'> | undefined;
+
+  constructor(event: Event, history: Pick<History, 'previousOf'>) {
+    this.event = event;
+    this.#history = event.isCreate ? undefined : history;
+  }
+
+  /** Must be called before the event is queued for a watcher with prev_kv: a compaction may remove the value later. */
+  fetchPrevious(): void {
+    if (this.#history === undefined) return;
+    this.previous = this.#history.previousOf(this.event);
+    this.#history = undefined;
+  }
+
+  /** About its size on the wire. */
+  sizeBytes(prevKv: boolean): number {
+    return this.event.kv.length + (prevKv ? (this.previous?.length ?? 0) : 0) + OVERHEAD_BYTES;
+  }
+}
+
+/** A part of a list: at most STEP_BYTES, or a single event. It may be empty. */
+export interface EventChunk {
+  readonly events: readonly SharedEvent[];
+  /** The position of the next chunk. Undefined after the last one. */
+  readonly next: number | undefined;
+}
 
 export class EventList {
+  /** Empty in a LargeEventList. */
   readonly events: SharedEvent[];
   /** The revisions of the first and of the last event. 0 while there is none. */
   firstRevision = 0;
   lastRevision = 0;
+  /** The number of events, and how many of them are deletes. */
+  count = 0;
+  protected deletes = 0;
   #bytes = 0;
-  #deletes = 0;
-  /** How many events, from the first on, have their previous pair, and the bytes of these pairs. */
+  /** How many events, from the first on, have their previous KeyValue, and the bytes of those. */
   #fetched = 0;
   #previousBytes = 0;
-  #puts: EventList | undefined = undefined;
-  #withoutPuts: EventList | undefined = undefined;
-  #singles: readonly EventList[] | undefined = undefined;
+  #onlyPuts: EventList | undefined = undefined;
+  #onlyDeletes: EventList | undefined = undefined;
+  /** The last argument of concat, and its result. */
+  #suffix: EventList | undefined = undefined;
+  #concatenated: EventList | undefined = undefined;
 
   constructor(events: SharedEvent[] = []) {
     this.events = events;
     for (const event of events) this.#count(event);
   }
 
-  /** Allowed only until the list is told. */
+  /** Allowed only until the list is sent to a watcher. */
   add(event: SharedEvent): void {
     this.events.push(event);
     this.#count(event);
   }
 
-  #count(event: SharedEvent): void {
-    this.lastRevision = event.event.main;
-    if (this.firstRevision === 0) this.firstRevision = this.lastRevision;
-    this.#bytes += event.sizeBytes(false);
-    if (event.event.type === 'delete') this.#deletes++;
-  }
-
-  /** Fetches the previous pairs of up to `max` more events, while history has them. Returns of how many. */
-  fetchPrevious(max: number = Number.POSITIVE_INFINITY): number {
-    const from = this.#fetched;
-    for (; this.#fetched < this.events.length && this.#fetched < from + max; this.#fetched++) {
+  fetchPrevious(): void {
+    for (; this.#fetched < this.events.length; this.#fetched++) {
       const event = this.events[this.#fetched] as SharedEvent;
       event.fetchPrevious();
-      this.#previousBytes += event.sizeBytes(true) - event.sizeBytes(false);
+      this.#previousBytes += event.previous?.length ?? 0;
     }
-    return this.#fetched - from;
   }
 
-  get hasPrevious(): boolean {
-    return this.#fetched === this.events.length;
-  }
-
-  /** The bytes that the list counts against budgets. */
+  /** The memory that the list keeps alive. */
   sizeBytes(prevKv: boolean): number {
     return this.#bytes + (prevKv ? this.#previousBytes : 0);
   }
 
   /** The events of one type. If there are no others, the list itself, so that it stays shared. */
   only(type: Event['type']): EventList {
-    const others = type === 'delete' ? this.events.length - this.#deletes : this.#deletes;
-    if (others === 0) return this;
-    if (type === 'delete') return (this.#withoutPuts ??= this.#filtered(type));
-    return (this.#puts ??= this.#filtered(type));
+    if (type === 'put') return this.deletes === 0 ? this : (this.#onlyPuts ??= this.filtered(type));
+    return this.deletes === this.count ? this : (this.#onlyDeletes ??= this.filtered(type));
   }
 
-  /** A list for each event. */
-  singles(): readonly EventList[] {
-    return (this.#singles ??= this.events.map((event) => new EventList([event])));
+  /** This list followed by another. Streams that concatenate the same two lists get the same result. */
+  concat(suffix: EventList): EventList {
+    if (this.#suffix !== suffix || this.#concatenated === undefined) {
+      this.#suffix = suffix;
+      this.#concatenated = new EventList(this.events.concat(suffix.events));
+    }
+    return this.#concatenated;
   }
 
-  #filtered(type: Event['type']): EventList {
+  /** The chunk at a position. The first one is at 0. */
+  chunk(position: number, prevKv: boolean): EventChunk {
+    let bytes = 0;
+    for (let end = position; end < this.events.length; end++) {
+      bytes += (this.events[end] as SharedEvent).sizeBytes(prevKv);
+      if (bytes > STEP_BYTES && end > position) return { events: this.events.slice(position, end), next: end };
+    }
+    return { events: this.events.slice(position), next: undefined };
+  }
+
+  protected filtered(type: Event['type']): EventList {
     return new EventList(this.events.filter(({ event }) => event.type === type));
+  }
+
+  #count(shared: SharedEvent): void {
+    this.lastRevision = shared.event.main;
+    if (this.firstRevision === 0) this.firstRevision = this.lastRevision;
+    this.count++;
+    if (shared.event.type === 'delete') this.deletes++;
+    this.#bytes += shared.sizeBytes(false);
   }
 }

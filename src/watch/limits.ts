@@ -1,36 +1,55 @@
-/** The limits of the watch. Those marked * are etcd's, and some clients rely on them. */
+/** The limits of the watch. Those marked * are etcd's. */
+
+import { STEP_ITEMS, STEP_RECORDS } from '../base/index.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** Responses with events that a stream's channel takes*. Beyond it, the watcher becomes a victim. */
+/** Responses with events in a stream's channel*. Beyond it, the watcher becomes a victim. */
 export const CHANNEL_RESPONSES_MAX = 128;
+
+/** Bytes of events in a stream's channel. An empty channel accepts a larger response, or it could never be sent. */
+export const CHANNEL_BYTES_MAX: number = 8 * MIB;
+
+/** A stream with victims wakes moveVictims when its channel has drained to this many responses. */
+export const CHANNEL_RESPONSES_LOW = 64;
 
 /** Watchers that share one response. It bounds the search when a watcher is cancelled. */
 export const RESPONSE_WATCHERS_MAX = 1024;
 
-/**
- * Bytes of events that a stream's channel takes. An empty channel takes a larger response, too, or it could never be
- * sent.
- */
-export const CHANNEL_BYTES_MAX: number = 8 * MIB;
-
-/** Responses in a row for the same watchers are joined into one with at most this many events and bytes. */
-export const GATHERED_EVENTS_MAX = 16;
-export const GATHERED_BYTES_MAX: number = 64 * KIB;
+/** Bytes of events in a coalesced response. */
+export const COALESCED_BYTES_MAX: number = 64 * KIB;
 
 /**
- * Responses whose joined events and encoding are kept for the next stream, and the bytes of their events. A stream
- * sends all that waits before the next one begins, so this covers a full channel. With less, a server that falls behind
- * would encode for each stream, and fall further behind.
+ * Bytes of the batches that the victims of a stream keep. A victim beyond it keeps only its cursor and reads its events
+ * again later.
  */
-export const SHARED_RESPONSES_MAX: number = 2 * CHANNEL_RESPONSES_MAX;
-export const SHARED_BYTES_MAX: number = 2 * MIB;
+export const UNSENT_BYTES_MAX: number = 8 * MIB;
 
-/**
- * Events that may wait for the member to send them, before the applier waits, too: for each stream that waits for its
- * turn, and in any case.
- */
+/** How long a client that has not read a large revision yet can delay a compaction. */
+export const PIN_MS_MAX = 60_000;
+
+/** The limits that tests lower. */
+export interface WatchLimits {
+  /** Watchers that one step notifies. */
+  readonly notifiedMax: number;
+  /** Records that one step reads. A revision with more is large (large-revision.ts). */
+  readonly readMax: number;
+  /** Watchers that one step moves after a snapshot, visits for a progress request, or removes. */
+  readonly movedMax: number;
+  /** Events in a coalesced response. */
+  readonly coalescedMax: number;
+}
+
+export const WATCH_LIMITS: WatchLimits = {
+  // Notifying a watcher takes far less than a microsecond, and the applier waits for the last step.
+  notifiedMax: 16 * STEP_ITEMS,
+  readMax: STEP_RECORDS,
+  movedMax: STEP_ITEMS,
+  coalescedMax: 16,
+};
+
+/** Events that may wait to be sent before the applier waits too: for each stream in the send queue, and in any case. */
 export const BACKLOG_EVENTS_PER_STREAM: number = CHANNEL_RESPONSES_MAX / 2;
 export const BACKLOG_EVENTS_MIN = 16_384;
 
@@ -40,42 +59,15 @@ export const BACKLOG_WAIT_MS_MAX = 50;
 /** The applier does not wait while it has an entry that it has held back for this long. */
 export const LAG_MS_MAX = 100;
 
-/** A stream with victims reports room when its channel has drained to this many responses. */
-export const CHANNEL_RESPONSES_LOW = 64;
-
-/**
- * Bytes of the batches that the victims of a stream keep. A victim beyond it keeps only its cursor and reads its events
- * again later.
- */
-export const UNSENT_BYTES_MAX: number = 8 * MIB;
-
-/** How much is done in one piece, however many watchers there are and keys a revision has. */
-export interface RevisionLimits {
-  /**
-   * Watchers that are told: 1 to 2 ms. The rest are told in later turns, which are long, because the responses are sent
-   * in them, too.
-   */
-  readonly toldMax: number;
-  /** Events that are matched with watchers: about a millisecond. */
-  readonly matchedMax: number;
-  /** Records that are read from disk, for history or previous pairs: one or two milliseconds. */
-  readonly readMax: number;
-  /** Watchers that are moved after a snapshot, or visited for a progress request: about a millisecond. */
-  readonly movedMax: number;
-}
-
-export const REVISION_LIMITS: RevisionLimits = { toldMax: 16_384, matchedMax: 2048, readMax: 256, movedMax: 1000 };
-
 /** Watchers that one pass of syncWatchers serves*. */
 export const WATCHERS_PER_SYNC_MAX = 512;
 
 /** The time between two passes of syncWatchers that make no progress*. */
 export const SYNC_PERIOD_MS = 100;
 
-/** Revisions, bytes and time that one pass reads from history. It reads at least one revision, whatever its size. */
+/** Revisions and bytes that one pass reads from history. It reads at least one revision, whatever its size. */
 export const SYNC_REVISIONS_MAX = 10_000;
 export const SYNC_BYTES_MAX: number = 4 * MIB;
-export const SYNC_TIME_MS_MAX = 1;
 
 /** Distinct revisions in one batch of a watcher that catches up*. */
 export const BATCH_REVISIONS_MAX = 1000;
@@ -83,11 +75,8 @@ export const BATCH_REVISIONS_MAX = 1000;
 /** A batch that has this many bytes takes no further revision. */
 export const BATCH_BYTES_MAX: number = MIB;
 
-/** Watchers of ended streams that are removed in one piece: about a millisecond. */
-export const ENDED_PER_TURN_MAX = 1000;
-
-/** The time between two passes of moveVictims, unless a stream reports room*. */
+/** The time between two passes of moveVictims, unless a channel has drained*. */
 export const VICTIM_RETRY_MS = 10;
 
-/** Victims that one pass of moveVictims moves on. */
+/** Victims that one pass of moveVictims moves. */
 export const VICTIMS_PER_PASS_MAX = 512;

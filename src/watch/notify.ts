@@ -1,160 +1,106 @@
 /**
- * Tells the synced watchers what one revision has changed, or a run of revisions (run.ts).
+ * Notifies the synced watchers of a revision: matches its events with their ranges, and sends each watcher the list of
+ * its range. A watcher whose channel is full becomes a victim. Watchers that do not match cost nothing.
  *
- * Watchers that do not match cost nothing. All that match share one array of events: a revision with one event makes
- * one array, a revision with several makes one for each range that matches several of them.
- *
- * A million watchers may watch one key, so they are told in slices. A bucket (the watchers of one range) is told from
- * its end: a watcher that leaves is replaced by the last one, and a new one goes to the end. The cursor of a watcher
- * says whether it has been told:
+ * A million watchers may watch one key, so this is done in steps, and watchers come and go in between. A bucket (the
+ * watchers of one range) is notified from its end, because a watcher that leaves is replaced by the last one and a new
+ * one is appended. A watcher that is visited again is skipped, because its cursor is past the revision:
  *
  *     bucket     w1 w2 w3 | w4 w5 w6      w2 is cancelled      w1 w6 w3 | w4 w5      w7 comes      w1 w6 w3 | w4 w5 w7
- *     told                  *  *  *                               *       *  *                        *       *  *
- *
- * One revision may delete a million keys, so matching events with watchers is done in slices as well, before any
- * watcher is told. A watcher that joins a bucket meanwhile has a cursor beyond the revision.
+ *     notified              *  *  *                               *       *  *                        *       *  *
  */
 
-import { present } from '../base/index.ts';
-import type { Event, History } from '../mvcc/index.ts';
-import type { EventList } from './event-list.ts';
-import { GATHERED_BYTES_MAX, type RevisionLimits } from './limits.ts';
-import { Matching } from './matching.ts';
+import type { Steps } from '../base/index.ts';
+import type { Event, History, RevisionEvents } from '../mvcc/index.ts';
+import { EventList, SharedEvent } from './event-list.ts';
+import type { LargeRevisions } from './large-revision.ts';
 import type { Placement } from './placement.ts';
-import type { Run } from './run.ts';
 import type { Watcher } from './watcher.ts';
 import type { Bucket, WatcherGroup } from './watcher-group.ts';
 
-/** What a slice may still do. */
-export class Allowance {
-  told: number;
-  matched: number;
-  read: number;
-
-  constructor({ toldMax, matchedMax, readMax }: RevisionLimits) {
-    this.told = toldMax;
-    this.matched = matchedMax;
-    this.read = readMax;
-  }
-}
-
-/** The watchers of a range, and the events that they are told. */
-type Share = readonly [Bucket, EventList];
-
-const NO_EVENTS: readonly Event[] = [];
-
-/** Events on their way to the synced watchers. A watcher whose stream has no room becomes a victim. */
-export class Telling {
-  /** The watchers that are told. They are found by their places in the group. */
-  readonly group: WatcherGroup;
+export class Notifier {
+  /** The events that were queued since the start, counted for each watcher. */
+  queued = 0;
   readonly #placement: Placement;
-  /** The events that are to be matched with watchers, and how many have been. */
-  #events = NO_EVENTS;
-  #matched = 0;
-  /** Set until all events have been matched. */
-  #matching: Matching | undefined;
-  #shares: Iterator<Share, undefined> | undefined;
-  /** The share that is being told. */
-  #share: Share | undefined;
-  /** How many watchers of its bucket, from the beginning, are still to be told. */
-  #left = 0;
+  readonly #large: LargeRevisions;
+  readonly #notifiedMax: number;
 
-  private constructor(placement: Placement) {
-    this.group = placement.synced;
+  constructor(placement: Placement, large: LargeRevisions, notifiedMax: number) {
     this.#placement = placement;
+    this.#large = large;
+    this.#notifiedMax = notifiedMax;
   }
 
-  /** `events`: all events of one revision, in order. */
-  static ofRevision(placement: Placement, history: History, events: readonly Event[]): Telling {
-    const telling = new Telling(placement);
-    telling.#events = events;
-    telling.#matching = new Matching(telling.group, history);
-    return telling;
+  /** The work for a revision. Undefined if there is none. */
+  notify(rev: number, events: RevisionEvents): Steps<void> | undefined {
+    const { synced } = this.#placement;
+    if (synced.size === 0) return undefined;
+    if (events === undefined || events.length > this.#large.readMax) return this.#notifyLarge(synced, rev);
+    const lists = match(synced, events, this.#large.history);
+    return lists.size === 0 ? undefined : this.#sendAll(lists);
   }
 
-  static ofRun(placement: Placement, { buckets, events }: Run): Telling {
-    const telling = new Telling(placement);
-    telling.#begin(buckets.map((bucket): Share => [bucket, events]).values());
-    return telling;
+  *#notifyLarge(synced: WatcherGroup, rev: number): Steps<void> {
+    const revision = this.#large.open(rev);
+    try {
+      yield* this.#sendAll(yield* revision.scan(synced));
+    } finally {
+      revision.release();
+    }
   }
 
-  /** Goes on until the allowance is used up. Returns whether every watcher has been told. */
-  tell(allowance: Allowance): boolean {
-    return (this.#matching === undefined || this.#match(this.#matching, allowance)) && this.#tell(allowance);
-  }
-
-  /** Matches events with their watchers. Returns whether all events are matched. */
-  #match(matching: Matching, allowance: Allowance): boolean {
-    const end = Math.min(this.#matched + allowance.matched, this.#events.length);
-    allowance.matched -= end - this.#matched;
-    for (; this.#matched < end; this.#matched++) matching.add(this.#events[this.#matched] as Event);
-    if (end < this.#events.length) return false;
-    this.#matching = undefined;
-    this.#begin(matching.lists.entries());
-    return true;
-  }
-
-  #begin(shares: Iterator<Share, undefined>): void {
-    this.#shares = shares;
-    this.#nextShare();
-  }
-
-  #nextShare(): void {
-    this.#share = this.#shares?.next().value;
-    this.#left = this.#share?.[0].length ?? 0;
-  }
-
-  #tell(allowance: Allowance): boolean {
-    for (; this.#share !== undefined; this.#nextShare()) {
-      const [bucket, events] = this.#share;
-      const from = Math.min(this.#left, bucket.length);
-      this.#left = Math.max(0, from - allowance.told);
-      for (let i = this.#left; i < from && i < bucket.length; ) {
-        const watcher = present(bucket[i], 'a watcher of the bucket');
-        if (!this.#tellOne(watcher, events, allowance)) {
-          // The next slice begins with the same watchers. The cursors of those that have been told say so.
-          this.#left = from;
-          return false;
+  *#sendAll(lists: ReadonlyMap<Bucket, EventList>): Steps<void> {
+    let left = this.#notifiedMax;
+    for (const [bucket, events] of lists) {
+      for (let end = bucket.length; end > 0; ) {
+        if (left === 0) {
+          yield;
+          left = this.#notifiedMax;
+          end = Math.min(end, bucket.length);
         }
-        // A watcher that became a victim has left the bucket, and another has taken its place.
-        if (bucket[i] === watcher) i++;
+        const begin = Math.max(0, end - left);
+        this.#send(bucket, begin, end, events);
+        left -= end - begin;
+        end = begin;
       }
-      allowance.told -= from - this.#left;
-      if (this.#left > 0) return false;
     }
-    return true;
   }
 
-  /** False: this slice may read no more previous pairs; the watcher is told in a later one. */
-  #tellOne(watcher: Watcher, events: EventList, allowance: Allowance): boolean {
-    if (watcher.minRev > events.lastRevision) return true;
-    if (watcher.prevKv) {
-      const wanted = watcher.wanted(events);
-      allowance.read -= wanted.fetchPrevious(allowance.read);
-      if (!wanted.hasPrevious) return false;
+  #send(bucket: Bucket, begin: number, end: number, events: EventList): void {
+    const { gauges } = this.#placement;
+    const before = gauges.pendingEvents;
+    const rev = events.lastRevision;
+    for (let i = begin; i < end && i < bucket.length; ) {
+      const watcher = bucket[i] as Watcher;
+      if (watcher.minRev <= rev) {
+        if (watcher.send(events, rev)) watcher.minRev = rev + 1;
+        else this.#placement.toVictimHolding(watcher, events);
+      }
+      // A victim has left the bucket, and another watcher has its slot.
+      if (bucket[i] === watcher) i++;
     }
-    if (isOneResponse(watcher, events)) {
-      this.#send(watcher, events);
-      return true;
-    }
-    for (const single of events.singles()) {
-      if (single.firstRevision >= watcher.minRev && !this.#send(watcher, single)) break;
-    }
-    return true;
-  }
-
-  /** Returns false if the watcher has become a victim. */
-  #send(watcher: Watcher, events: EventList): boolean {
-    const isSent = watcher.send(events, events.lastRevision);
-    if (isSent) watcher.minRev = events.lastRevision + 1;
-    else this.#placement.toVictimHolding(watcher, events);
-    return isSent;
+    this.queued += gauges.pendingEvents - before;
   }
 }
 
-/** False for a run if the watcher starts within it, or if its previous pairs make it too large. */
-function isOneResponse(watcher: Watcher, events: EventList): boolean {
-  if (events.firstRevision === events.lastRevision) return true;
-  if (watcher.minRev > events.firstRevision) return false;
-  return !watcher.prevKv || watcher.wanted(events).sizeBytes(true) <= GATHERED_BYTES_MAX;
+/**
+ * The events of each range. Ranges that match the same single event share its list:
+ *
+ *     del a, del b   w1 watches a, w2 watches [a, c), w3 watches b    w1: [del a]   w2: [del a, del b]   w3: [del b]
+ */
+function match(group: WatcherGroup, events: readonly Event[], history: History): Map<Bucket, EventList> {
+  const lists = new Map<Bucket, EventList>();
+  for (const event of events) {
+    const buckets = group.bucketsOf(event.key);
+    if (buckets.length === 0) continue;
+    const shared = new SharedEvent(event, history);
+    let alone: EventList | undefined;
+    for (const bucket of buckets) {
+      const earlier = lists.get(bucket);
+      if (earlier === undefined) lists.set(bucket, (alone ??= new EventList([shared])));
+      else if (earlier.count > 1) earlier.add(shared);
+      else lists.set(bucket, new EventList([...earlier.events, shared]));
+    }
+  }
+  return lists;
 }

@@ -15,6 +15,7 @@
 import { assert, type Clock } from '../base/index.ts';
 import type { EventList } from './event-list.ts';
 import type { WatchGauges } from './gauges.ts';
+import { LargeEventList } from './large-revision.ts';
 import { UNSENT_BYTES_MAX } from './limits.ts';
 import type { Watcher, WatcherState, WatcherStream } from './watcher.ts';
 import { WatcherGroup } from './watcher-group.ts';
@@ -117,6 +118,8 @@ export class Placement {
   toVictimHolding(watcher: Watcher, events: EventList): void {
     watcher.minRev = events.firstRevision;
     this.toVictim(watcher);
+    // Only a channel keeps a large revision pinned.
+    if (events instanceof LargeEventList) return;
     const { stream } = watcher;
     watcher.unsent = watcher.wanted(events);
     const bytes = unsentBytesOf(watcher);
@@ -163,7 +166,7 @@ export class Placement {
    */
   restore(rev: number): void {
     assert(rev >= this.rev, () => `a store at revision ${rev} cannot replace one at ${this.rev}`);
-    this.outdated.push({ group: this.synced, next: this.rev + 1 });
+    this.outdated.push({ group: this.synced, next: this.isTelling ? this.rev : this.rev + 1 });
     this.synced = new WatcherGroup();
     this.rev = rev;
   }

@@ -13,16 +13,17 @@
  * A watcher that is not done goes to the end of the queue.
  *
  * A window ends at a limit (revisions, bytes, time), when every batch is full, or before a revision with very many
- * events, which has passes of its own (long-revision.ts).
+ * events, which has passes of its own (large-revision.ts).
  */
 
-import type { Clock } from '../base/index.ts';
+import { type Clock, SLICE_MS, type Steps } from '../base/index.ts';
 import type { History } from '../mvcc/index.ts';
-import { BATCH_REVISIONS_MAX, SYNC_REVISIONS_MAX, SYNC_TIME_MS_MAX, WATCHERS_PER_SYNC_MAX } from './limits.ts';
-import { LongRevision } from './long-revision.ts';
+import type { LargeRevisions } from './large-revision.ts';
+import { BATCH_REVISIONS_MAX, SYNC_REVISIONS_MAX, WATCHERS_PER_SYNC_MAX } from './limits.ts';
 import type { Placement } from './placement.ts';
 import { SyncWindow } from './sync-window.ts';
 import type { Watcher } from './watcher.ts';
+import { WatcherGroup } from './watcher-group.ts';
 
 /** Where the window of a pass begins: at the watcher that has waited longest, or near the present. */
 type Beginning = 'longest' | 'nearest';
@@ -31,33 +32,30 @@ export class Syncing {
   readonly #placement: Placement;
   readonly #history: History;
   readonly #clock: Clock;
-  /** A revision with more operations than this is long. */
-  readonly #readMax: number;
+  readonly #large: LargeRevisions;
   #beginning: Beginning = 'longest';
-  /** One long revision for each beginning, so that neither delays the passes of the other. */
-  readonly #long = new Map<Beginning, LongRevision>();
+  /** The scan of a large revision. One for each beginning, so that neither delays the passes of the other. */
+  readonly #scans = new Map<Beginning, Steps<void>>();
 
-  constructor(placement: Placement, history: History, clock: Clock, readMax: number) {
+  constructor(placement: Placement, large: LargeRevisions, clock: Clock) {
     this.#placement = placement;
-    this.#history = history;
+    this.#history = large.history;
     this.#clock = clock;
-    this.#readMax = readMax;
+    this.#large = large;
   }
 
   get hasWork(): boolean {
-    return this.#placement.unsynced.size > 0 || this.#long.size > 0;
+    return this.#placement.unsynced.size > 0 || this.#scans.size > 0;
   }
 
-  /** Runs one pass. Returns how many watchers got further: 0 only if none was behind. */
+  /** Runs one pass. Returns how many watchers it served, or 1 for a step of a scan: 0 only if none was behind. */
   pass(): number {
     this.#beginning = this.#beginning === 'longest' ? 'nearest' : 'longest';
     const { rev, unsynced } = this.#placement;
-    // When no other watcher is behind, every pass reads the long revision.
-    const [other] = unsynced.size === 0 ? this.#long.values() : [];
-    const long = this.#long.get(this.#beginning) ?? other;
-    if (long !== undefined && long.group.size > 0) return this.#goOn(long);
-    // All watchers that waited for the long revision are gone.
-    if (long !== undefined) this.#end(long);
+    // When no other watcher is behind, every pass scans.
+    const [other] = unsynced.size === 0 ? this.#scans.keys() : [];
+    const scanning = this.#scans.has(this.#beginning) ? this.#beginning : other;
+    if (scanning !== undefined) return this.#continueScan(scanning);
 
     const { compactRevision } = this.#history;
     const { watchers, compacted } = unsynced.choose(WATCHERS_PER_SYNC_MAX, rev, compactRevision);
@@ -66,20 +64,17 @@ export class Syncing {
     const gone = compacted.length + watchers.length - ready.length;
     if (ready.length === 0) return gone;
     const begin = windowBegin(ready, this.#beginning, rev);
-    return gone + (this.#isLong(begin) ? this.#beginLong(ready, begin) : this.#readWindow(ready, begin));
+    return gone + (this.#large.isLarge(begin) ? this.#beginScan(ready, begin) : this.#readWindow(ready, begin));
   }
 
-  /** The history is about to be replaced: watchers that wait for a long revision read it again from the new one. */
+  /** The history was replaced: watchers that wait for a large revision read it again from the new one. */
   abandon(): void {
-    for (const long of this.#long.values()) this.#end(long);
-  }
-
-  #isLong(revision: number): boolean {
-    return this.#history.operationsOf(revision) > this.#readMax;
+    for (const scan of this.#scans.values()) scan.return();
+    this.#scans.clear();
   }
 
   #readWindow(ready: readonly Watcher[], begin: number): number {
-    const deadline = this.#clock.now() + SYNC_TIME_MS_MAX;
+    const deadline = this.#clock.now() + SLICE_MS;
     const end = Math.min(begin + SYNC_REVISIONS_MAX, this.#placement.rev + 1);
     const window = new SyncWindow(this.#history, end, () => this.#clock.now() >= deadline);
     for (const watcher of ready) {
@@ -88,38 +83,46 @@ export class Syncing {
       window.add(watcher);
     }
     const served = window.size;
-    window.read(begin, (revision) => this.#isLong(revision));
+    window.read(begin, (revision) => this.#large.isLarge(revision));
     window.handOver(this.#placement);
     return served;
   }
 
-  #beginLong(ready: readonly Watcher[], revision: number): number {
-    const long = new LongRevision(this.#history, revision);
-    this.#long.set(this.#beginning, long);
-    this.#placement.reading.add(long.group);
-    for (const watcher of ready) {
-      if (watcher.minRev !== revision) continue;
-      this.#placement.unsynced.delete(watcher);
-      long.group.add(watcher);
-    }
-    return this.#goOn(long);
+  #beginScan(ready: readonly Watcher[], main: number): number {
+    const watchers = ready.filter(({ minRev }) => minRev === main);
+    this.#scans.set(this.#beginning, this.#scan(watchers, main));
+    return this.#continueScan(this.#beginning);
   }
 
-  #goOn(long: LongRevision): number {
-    const { size } = long.group;
-    const isCompacted = long.main < this.#history.compactRevision;
-    if (isCompacted || long.read(this.#readMax)) {
-      if (!isCompacted) long.tell(this.#placement);
-      this.#end(long);
-    }
-    return size;
+  #continueScan(beginning: Beginning): number {
+    if (this.#scans.get(beginning)?.next().done === true) this.#scans.delete(beginning);
+    return 1;
   }
 
-  /** Watchers that still wait for the long revision go back into the queue. */
-  #end(long: LongRevision): void {
-    for (const [beginning, one] of this.#long) if (one === long) this.#long.delete(beginning);
-    this.#placement.reading.delete(long.group);
-    for (const watcher of long.group) this.#placement.toUnsynced(watcher);
+  /** The watchers leave the queue until the scan ends. Then they get the revision, and continue after it. */
+  *#scan(watchers: readonly Watcher[], main: number): Steps<void> {
+    const placement = this.#placement;
+    const group = new WatcherGroup();
+    for (const watcher of watchers) {
+      placement.unsynced.delete(watcher);
+      group.add(watcher);
+    }
+    placement.reading.add(group);
+    const revision = this.#large.open(main);
+    try {
+      for (const [bucket, list] of yield* revision.scan(group)) {
+        // Either way the watcher leaves the bucket.
+        for (let watcher = bucket.at(-1); watcher !== undefined; watcher = bucket.at(-1)) {
+          if (watcher.send(list, placement.rev)) placement.goOn(watcher, main + 1);
+          else placement.toVictim(watcher);
+        }
+      }
+      for (const watcher of group) placement.goOn(watcher, main + 1);
+    } finally {
+      revision.release();
+      placement.reading.delete(group);
+      for (const watcher of group) placement.toUnsynced(watcher);
+    }
   }
 }
 

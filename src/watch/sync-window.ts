@@ -6,9 +6,9 @@
  */
 
 import type { Event, History } from '../mvcc/index.ts';
+import { SharedEvent } from './event-list.ts';
 import { SYNC_BYTES_MAX } from './limits.ts';
 import type { Placement } from './placement.ts';
-import { SharedEvent } from './shared-event.ts';
 import type { Watcher } from './watcher.ts';
 import { WatcherBatch } from './watcher-batch.ts';
 import { type Bucket, WatcherGroup } from './watcher-group.ts';
@@ -90,8 +90,7 @@ export class SyncWindow {
 
   #match(event: Event): void {
     this.#bytes += event.kv.length;
-    const buckets: Bucket[] = [];
-    this.#group.bucketsOf(event.key, buckets);
+    const buckets = this.#group.bucketsOf(event.key);
     if (buckets.length === 0) return;
     const shared = new SharedEvent(event, this.#history);
     for (const bucket of buckets) {

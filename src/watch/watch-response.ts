@@ -1,47 +1,48 @@
 /** The three kinds of responses in a stream's channel. */
 
-import type { SharedEvent } from './shared-event.ts';
+import type { EventList } from './event-list.ts';
+import { LargeEventList, type LargeRevision } from './large-revision.ts';
 import type { Watcher } from './watcher.ts';
 
 /** The id that stands for every watcher of the stream. */
 export const ALL_WATCHERS = -1;
 
 /**
- * One response for one or more watchers. Watchers of a stream that are told the same thing in a row share it, and each
- * is sent its own message.
+ * One response for one or more watchers. Watchers of a stream that get the same events share it, and each is sent its
+ * own message.
  *
- *     put k   w1 w2 w3 watch k   { watchers: [w1, w2, w3], events: [put k] }    three messages on the wire
+ *     put k   w1 w2 w3 watch k   { watchers: [w1, w2, w3], list: [put k] }    three messages on the wire
  */
 export interface WatchResponse {
-  readonly kind: 'events' | 'bookmark' | 'compacted';
-  /** The watchers to tell, in this order. Empty for a bookmark of the whole stream. */
+  readonly kind: 'events' | 'progress' | 'compacted';
+  /** In the order of their messages. Empty in a progress notification for the whole stream. */
   readonly watchers: readonly Watcher[];
-  /** Only kind 'events' has any. Many responses share the array: do not change it. */
-  readonly events: readonly SharedEvent[];
+  /** Empty unless the kind is 'events'. */
+  readonly list: EventList;
   /**
-   * The value of header.revision. In a bookmark: everything up to it has been delivered. 0 in a cancellation by
-   * compaction, as in etcd.
+   * The value of header.revision. In a progress notification, everything up to it has been delivered. 0 in a
+   * cancellation by compaction, as in etcd.
    */
   readonly revision: number;
   /** The oldest revision that a watch may start from, if that is why the watcher is cancelled; else 0. */
   readonly compactRevision: number;
-  /** The bytes that it counts against the channel's budget: those of its events, once for all watchers. */
+  /** The bytes that it counts against the channel's limit: those of its events, once for all watchers. */
   readonly bytes: number;
 }
 
-/** The watch id that a response carries for one of its watchers. */
-export function watchIdOf(watcher: Watcher | undefined): number {
-  return watcher?.id ?? ALL_WATCHERS;
-}
-
-/** While a response waits, watchers may join and leave it. When it is taken, it may get the events of the next ones. */
+/** While a response waits, watchers may join and leave it, and it may be coalesced with the next one. */
 export interface QueuedResponse extends WatchResponse {
   readonly watchers: Watcher[];
-  events: readonly SharedEvent[];
+  list: EventList;
   revision: number;
   bytes: number;
-  /** How many responses without events its channel had been given before it. Set by the channel. */
-  place: number;
+  /** How many notices its channel had taken before it. */
+  readonly noticesBefore: number;
   /** The next response in its queue. */
   next: QueuedResponse | undefined;
+}
+
+/** The large revision that a response refers to, if any. The one who takes the response releases it. */
+export function largeRevisionOf({ list }: WatchResponse): LargeRevision | undefined {
+  return list instanceof LargeEventList ? list.revision : undefined;
 }

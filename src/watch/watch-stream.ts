@@ -14,8 +14,7 @@ import type { EventList } from './event-list.ts';
 import { FutureStarts } from './future-starts.ts';
 import { CHANNEL_BYTES_MAX, CHANNEL_RESPONSES_LOW } from './limits.ts';
 import { LinkedList } from './linked-list.ts';
-import type { SharedEvent } from './shared-event.ts';
-import type { QueuedResponse, WatchResponse } from './watch-response.ts';
+import type { WatchResponse } from './watch-response.ts';
 import type { Watchable } from './watchable.ts';
 import { Watcher, type WatcherOptions, type WatcherStream, type WatchReader } from './watcher.ts';
 import { WatchersById } from './watchers-by-id.ts';
@@ -37,13 +36,11 @@ export type WatchResult =
   | { readonly ok: true; readonly id: number }
   | { readonly ok: false; readonly rejection: WatchRejection };
 
-const NO_EVENTS: readonly SharedEvent[] = [];
-
 export class WatchStream implements WatcherStream {
   readonly reader: WatchReader;
   readonly #watchable: Watchable;
   #watchers = new WatchersById();
-  readonly #channel = new Channel();
+  readonly #channel: Channel;
   #nextId = 0;
   #closed = false;
   /**
@@ -64,6 +61,7 @@ export class WatchStream implements WatcherStream {
   constructor(watchable: Watchable, reader: WatchReader) {
     this.#watchable = watchable;
     this.reader = reader;
+    this.#channel = new Channel(watchable.limits.coalescedMax);
   }
 
   /** Creates a watcher. A rejected request changes nothing. */
@@ -133,13 +131,13 @@ export class WatchStream implements WatcherStream {
     else this.#progressMore++;
   }
 
-  /** Takes the next response to send. */
+  /** Takes the next response to send. The caller releases its large revision, if it has one. */
   take(): WatchResponse | undefined {
-    const response = this.#channel.take(this.#watchable.gathering);
+    const response = this.#channel.take();
     if (response === undefined) return undefined;
     const { kind, watchers } = response;
     const [watcher] = watchers;
-    if (kind === 'events') this.#watchable.dequeued(response.events.length * watchers.length, true);
+    if (kind === 'events') this.#watchable.dequeued(response.list.count * watchers.length, true);
     else if (kind === 'compacted') this.#forget(watcher);
     else if (watcher !== undefined) watcher.bookmarkQueued = false;
     else this.#bookmarkTaken();
@@ -182,7 +180,7 @@ export class WatchStream implements WatcherStream {
   }
 
   get room(): number {
-    return this.#channel.room;
+    return this.#channel.freeSlots;
   }
 
   get takesRefused(): boolean {
@@ -191,25 +189,13 @@ export class WatchStream implements WatcherStream {
 
   offer(watcher: Watcher, list: EventList, revision: number): boolean {
     if (this.#closed) return true;
-    const { events } = list;
-    if (!this.#channel.join(watcher, events, revision)) {
-      const bytes = list.sizeBytes(watcher.prevKv);
-      if (!this.#channel.accepts(bytes)) {
-        this.#refusedBytes = bytes;
-        return false;
-      }
-      this.#push({
-        kind: 'events',
-        watchers: [watcher],
-        events,
-        revision,
-        compactRevision: 0,
-        bytes,
-        place: 0,
-        next: undefined,
-      });
+    const wasEmpty = this.#channel.length === 0;
+    if (!this.#channel.pushEvents(watcher, list, revision)) {
+      this.#refusedBytes = list.sizeBytes(watcher.prevKv);
+      return false;
     }
-    this.#watchable.queued(events.length);
+    this.#watchable.queued(list.count);
+    if (wasEmpty) this.reader.readable();
     return true;
   }
 
@@ -217,22 +203,22 @@ export class WatchStream implements WatcherStream {
     watcher.progressWanted = false;
     if (watcher.bookmarkQueued || this.#closed) return;
     watcher.bookmarkQueued = true;
-    this.#push(wordOf('bookmark', [watcher], revision, 0));
+    this.#pushNotice('progress', [watcher], revision);
   }
 
   bookmarkAll(revision: number): void {
     assert(this.#bookmarkRev === 0, 'two answers for all watchers of a stream');
     this.#bookmarkRev = revision;
-    this.#push(wordOf('bookmark', [], revision, 0));
+    this.#pushNotice('progress', [], revision);
   }
 
   announceCompaction(watcher: Watcher, compactRevision: number): void {
-    if (!this.#closed) this.#push(wordOf('compacted', [watcher], 0, compactRevision));
+    if (!this.#closed) this.#pushNotice('compacted', [watcher], 0, compactRevision);
   }
 
-  #push(response: QueuedResponse): void {
+  #pushNotice(kind: 'progress' | 'compacted', watchers: Watcher[], revision: number, compactRevision = 0): void {
     const wasEmpty = this.#channel.length === 0;
-    this.#channel.push(response);
+    this.#channel.pushNotice(kind, watchers, revision, compactRevision);
     if (wasEmpty) this.reader.readable();
   }
 
@@ -242,7 +228,7 @@ export class WatchStream implements WatcherStream {
    */
   #recallBookmark(): void {
     if (this.#bookmarkRev === 0) return;
-    this.#channel.dropBookmark();
+    this.#channel.dropProgressForAll();
     this.#bookmarkRev = 0;
     this.#watchable.progressAll(this);
   }
@@ -278,13 +264,4 @@ export class WatchStream implements WatcherStream {
     while (this.#watchers.get(this.#nextId) !== undefined) this.#nextId++;
     return this.#nextId++;
   }
-}
-
-function wordOf(
-  kind: 'bookmark' | 'compacted',
-  watchers: Watcher[],
-  revision: number,
-  compactRevision: number,
-): QueuedResponse {
-  return { kind, watchers, events: NO_EVENTS, revision, compactRevision, bytes: 0, place: 0, next: undefined };
 }

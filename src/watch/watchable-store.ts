@@ -11,8 +11,17 @@
  * Nothing here waits for a client. A slow client costs its own stream's channel and a look now and then.
  */
 
-import { type Clock, type Failpoints, Fifo, InvariantError, type Key, type Timer } from '../base/index.ts';
-import type { Event, History } from '../mvcc/index.ts';
+import {
+  type Clock,
+  type Failpoints,
+  Fifo,
+  finish,
+  InvariantError,
+  type Key,
+  type Steps,
+  type Timer,
+} from '../base/index.ts';
+import type { History, RevisionEvents } from '../mvcc/index.ts';
 import {
   describeReplicas,
   describeSlowest,
@@ -20,34 +29,27 @@ import {
   type ReplicaDescription,
   type WatcherDescription,
 } from './describe.ts';
-import { Gathering } from './gathering.ts';
 import type { WatchGauges } from './gauges.ts';
+import { LargeRevisions } from './large-revision.ts';
 import { WatchLatencies } from './latencies.ts';
-import { ENDED_PER_TURN_MAX, REVISION_LIMITS, type RevisionLimits } from './limits.ts';
+import { WATCH_LIMITS, type WatchLimits } from './limits.ts';
 import { SyncLoop, VictimLoop } from './loops.ts';
 import { moveVictims } from './move-victims.ts';
+import { Notifier } from './notify.ts';
 import { Pace } from './pace.ts';
 import { Placement } from './placement.ts';
 import { ProgressRequests, progress } from './progress.ts';
 import { StreamsByReader } from './streams-by-reader.ts';
 import { Syncing } from './sync-watchers.ts';
-import { Tellings } from './tellings.ts';
 import { WatchStream } from './watch-stream.ts';
 import type { Watchable } from './watchable.ts';
 import type { Watcher, WatcherStream, WatchReader } from './watcher.ts';
 
 export interface WatchableStoreOptions {
   readonly failpoints?: Failpoints | undefined;
-  /** REVISION_LIMITS by default. */
-  readonly limits?: RevisionLimits | undefined;
+  /** WATCH_LIMITS by default. */
+  readonly limits?: WatchLimits | undefined;
 }
-
-const ALL: RevisionLimits = {
-  toldMax: Number.POSITIVE_INFINITY,
-  matchedMax: Number.POSITIVE_INFINITY,
-  readMax: Number.POSITIVE_INFINITY,
-  movedMax: Number.POSITIVE_INFINITY,
-};
 
 /** Streams send in turns. Both are counted since the start. */
 export interface SendTurns {
@@ -58,13 +60,14 @@ export interface SendTurns {
 
 /** Some watchers have not been told of the last revisions yet. */
 interface Unfinished {
+  readonly steps: Steps<void>;
   done: (() => void) | undefined;
   /** The timer of the next slice. */
   timer: Timer;
 }
 
 export class WatchableStore implements Watchable {
-  readonly gathering: Gathering = new Gathering();
+  readonly limits: WatchLimits;
   /** Added to by whoever sends. */
   readonly delays: WatchLatencies = new WatchLatencies();
   /** Asked by whoever applies. */
@@ -74,33 +77,34 @@ export class WatchableStore implements Watchable {
   readonly #history: History;
   readonly #clock: Clock;
   readonly #placement: Placement;
-  readonly #tellings: Tellings;
+  readonly #notifier: Notifier;
   readonly #requests: ProgressRequests;
   readonly #syncing: Syncing;
   readonly #syncLoop: SyncLoop;
   readonly #victimLoop: VictimLoop;
   readonly #failpoints: Failpoints | undefined;
-  readonly #limits: RevisionLimits;
+  readonly #large: LargeRevisions;
   #unfinished: Unfinished | undefined;
   readonly #streams = new StreamsByReader();
   /** Watchers of ended streams that are still to be removed. While there are any, a timer is set for them. */
   readonly #ended = new Fifo<Iterator<Watcher>>();
 
   /** Watches `history` from its present revision on: call notify for every revision after it. */
-  constructor(history: History, clock: Clock, { failpoints, limits = REVISION_LIMITS }: WatchableStoreOptions = {}) {
+  constructor(history: History, clock: Clock, { failpoints, limits = WATCH_LIMITS }: WatchableStoreOptions = {}) {
     this.#history = history;
     this.#clock = clock;
     this.#failpoints = failpoints;
-    this.#limits = limits;
+    this.limits = limits;
     this.#placement = new Placement(clock, history.currentRevision);
-    this.#tellings = new Tellings(this.#placement, history, limits);
+    this.#large = new LargeRevisions(history, clock, limits.readMax);
+    this.#notifier = new Notifier(this.#placement, this.#large, limits.notifiedMax);
     this.pace = new Pace(clock, {
-      told: () => this.#tellings.told,
+      told: () => this.#notifier.queued,
       sent: () => this.gauges.eventsTotal,
       waiting: () => this.sendTurns.wanted - this.sendTurns.given,
     });
     this.#requests = new ProgressRequests(this.#placement, clock, limits.movedMax);
-    this.#syncing = new Syncing(this.#placement, history, clock, limits.readMax);
+    this.#syncing = new Syncing(this.#placement, this.#large, clock);
     this.#syncLoop = new SyncLoop(clock, {
       pass: () => this.syncWatchers() > 0,
       hasWork: () => this.#syncing.hasWork,
@@ -122,6 +126,8 @@ export class WatchableStore implements Watchable {
   stop(): void {
     this.#syncLoop.stop();
     this.#victimLoop.stop();
+    this.#unfinished?.timer.cancel();
+    this.#large.unpinAll();
   }
 
   /** Opens a stream for one client. The caller closes it. */
@@ -133,33 +139,27 @@ export class WatchableStore implements Watchable {
   }
 
   /**
-   * Tells the watchers of the revision that has just been applied. Call it for every revision, in order, with all of
-   * its events. Returns whether every watcher has been told. If not, wait for afterNotified before the next revision:
-   * calling notify earlier tells the rest in one piece.
+   * Notifies the watchers of the revision that has just been applied. Call it for every revision, in order. Returns
+   * whether it is done. If not, wait for afterNotified before the next revision, or that call does the rest at once.
    */
-  notify(rev: number, events: readonly Event[]): boolean {
-    return this.collect(rev, events) && this.notifyCollected();
-  }
-
-  /**
-   * Like notify, for revisions that are applied in a row: some may be told together with later ones. Unless it returns
-   * false, call notifyCollected before anything else happens to watchers, and before a compaction.
-   */
-  collect(rev: number, events: readonly Event[]): boolean {
+  notify(rev: number, events: RevisionEvents): boolean {
     const placement = this.#placement;
-    this.#tellOn(ALL);
+    if (this.#unfinished !== undefined) {
+      finish(this.#unfinished.steps);
+      this.#notified();
+    }
     if (rev !== placement.rev + 1) {
       throw new InvariantError(`revision ${rev} is applied after ${placement.rev}: watchers would miss some`);
     }
     placement.rev = rev;
-    return this.#tellings.collect(events) || this.#tellLater();
-  }
-
-  /** Returns whether every watcher has been told, as notify does. */
-  notifyCollected(): boolean {
-    if (!this.#tellings.finish()) return this.#tellLater();
-    this.#told();
-    return true;
+    const steps = this.#notifier.notify(rev, events);
+    if (steps === undefined || steps.next().done === true) {
+      this.#told();
+      return true;
+    }
+    placement.isTelling = true;
+    this.#unfinished = { steps, done: undefined, timer: this.#nextStep() };
+    return false;
   }
 
   /** Calls `done` once every watcher has been told of the last revision. For use after notify has returned false. */
@@ -173,8 +173,11 @@ export class WatchableStore implements Watchable {
    */
   restore(): void {
     this.#syncing.abandon();
+    this.#large.unpinAll();
     const isMoving = this.#placement.outdated.length > 0;
     this.#placement.restore(this.#history.currentRevision);
+    // Watchers that have not been notified of the last revision yet read it from history, too.
+    if (this.#unfinished !== undefined) this.#notified();
     if (!isMoving) this.#moveOutdated();
   }
 
@@ -213,24 +216,23 @@ export class WatchableStore implements Watchable {
     return describeReplicas(this.#placement, this.#streams.replicas, limit);
   }
 
-  #tellLater(): false {
-    this.#placement.isTelling = true;
-    this.#unfinished = { done: undefined, timer: this.#nextSlice() };
-    return false;
+  #nextStep(): Timer {
+    return this.#clock.after(0, () => {
+      const unfinished = this.#unfinished;
+      if (unfinished?.steps.next().done === false) unfinished.timer = this.#nextStep();
+      else this.#notified();
+    });
   }
 
-  #tellOn(limits: RevisionLimits): void {
+  /** Ends the unfinished notification. */
+  #notified(): void {
     const unfinished = this.#unfinished;
-    if (unfinished === undefined) return;
-    if (!this.#tellings.goOn(limits)) {
-      unfinished.timer = this.#nextSlice();
-      return;
-    }
-    unfinished.timer.cancel();
     this.#unfinished = undefined;
+    unfinished?.timer.cancel();
+    unfinished?.steps.return();
     this.#placement.isTelling = false;
     this.#settled();
-    unfinished.done?.();
+    unfinished?.done?.();
   }
 
   #settled(): void {
@@ -239,19 +241,12 @@ export class WatchableStore implements Watchable {
     this.#told();
   }
 
-  /** Goes on in the next turn until all are moved. Those that are being told of a revision are told first. */
+  /** Takes a step in each event-loop iteration until all are moved. */
   #moveOutdated(): void {
-    const placement = this.#placement;
-    const told = this.#tellings.group;
-    const isDone =
-      !placement.outdated.some(({ group }) => group === told) && placement.moveOutdated(this.#limits.movedMax);
+    const isDone = this.#placement.moveOutdated(this.limits.movedMax);
     this.#syncLoop.hurry();
     if (!isDone) this.#clock.after(0, () => this.#moveOutdated());
-    else if (!placement.isTelling) this.#settled();
-  }
-
-  #nextSlice(): Timer {
-    return this.#clock.after(0, () => this.#tellOn(this.#limits));
+    else if (!this.#placement.isTelling) this.#settled();
   }
 
   #told(): void {
@@ -308,7 +303,7 @@ export class WatchableStore implements Watchable {
   }
 
   #endSome(): void {
-    let left = ENDED_PER_TURN_MAX;
+    let left = this.limits.movedMax;
     for (let watchers = this.#ended.shift(); watchers !== undefined; watchers = this.#ended.shift()) {
       for (let next = watchers.next(); next.done !== true; next = watchers.next()) {
         this.#placement.end(next.value);

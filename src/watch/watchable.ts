@@ -1,11 +1,10 @@
 /** The store as its watch streams see it. */
 
-import type { Gathering } from './gathering.ts';
+import type { WatchLimits } from './limits.ts';
 import type { Watcher, WatcherStream } from './watcher.ts';
 
 export interface Watchable {
-  /** Shared by all streams. */
-  readonly gathering: Gathering;
+  readonly limits: WatchLimits;
   /** Tells the watcher of every event from `startRev` on; 0 stands for those after the present revision. */
   watch(watcher: Watcher, startRev: number): void;
   /** Ends the watcher. */

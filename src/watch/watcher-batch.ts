@@ -10,9 +10,8 @@
  * fitted.
  */
 
-import { EventList } from './event-list.ts';
+import { EventList, type SharedEvent } from './event-list.ts';
 import { BATCH_BYTES_MAX, BATCH_REVISIONS_MAX } from './limits.ts';
-import type { SharedEvent } from './shared-event.ts';
 
 export class WatcherBatch {
   readonly events: EventList = new EventList();

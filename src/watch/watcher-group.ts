@@ -89,11 +89,12 @@ export class WatcherGroup implements Iterable<Watcher> {
     return true;
   }
 
-  /** Adds to `into` the buckets of all ranges with `key`. */
-  bucketsOf(key: Key, into: Bucket[]): void {
+  /** The buckets of all ranges with `key`. */
+  bucketsOf(key: Key): Bucket[] {
     const bucket = this.#byKey.get(key);
-    if (bucket !== undefined) into.push(bucket);
-    this.#byRange.collectHolding(key, into);
+    const buckets = bucket === undefined ? [] : [bucket];
+    this.#byRange.collectHolding(key, buckets);
+    return buckets;
   }
 
   /** The first watchers of the queue, `max` at most, sorted by whether the history that they need is still there. */

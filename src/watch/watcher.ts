@@ -16,9 +16,8 @@
  */
 
 import type { Key } from '../base/index.ts';
-import { EventList } from './event-list.ts';
+import { EventList, type SharedEvent } from './event-list.ts';
 import type { LinkedList } from './linked-list.ts';
-import type { SharedEvent } from './shared-event.ts';
 
 export type WatcherState = 'synced' | 'unsynced' | 'victim' | 'compacted' | 'gone';
 
@@ -206,7 +205,7 @@ export class Watcher {
    */
   send(events: EventList, revision: number): boolean {
     const wanted = this.wanted(events);
-    if (wanted.events.length === 0) return true;
+    if (wanted.count === 0) return true;
     // Even if there is no room: a compaction may take the pairs before there is.
     if (this.prevKv) wanted.fetchPrevious();
     return this.stream.offer(this, wanted, revision);

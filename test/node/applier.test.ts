@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from 'vitest';
 import { NOBODY } from '../../src/auth/index.ts';
+import type { Failpoints } from '../../src/base/index.ts';
 import { bytesOf } from '../../src/base/index.ts';
 import { encodeInternalRequest } from '../../src/codec/index.ts';
 import { etcdserverpb } from '../../src/gen/etcd.js';
@@ -12,6 +13,7 @@ import type { Entry } from '../../src/raft/index.ts';
 import { BATCH_INTERVAL_MS, RecordBackend } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { rangeOperation } from '../support/range-operation.ts';
+import { signal } from '../support/signal.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
@@ -59,10 +61,10 @@ class Bench {
   readonly applier: Applier;
   /** A test may replace any of these. */
   readonly watchers = {
-    collect: (_revision: number): boolean => true,
-    notifyCollected: (): boolean => true,
+    notify: (_revision: number): boolean => true,
     afterNotified: (done: () => void): void => done(),
   };
+  readonly failpoints: Failpoints = { hit: () => undefined, reach: () => undefined };
   readonly pace = {
     shouldWait: (_applied: number, _committed: number): boolean => false,
     onceSent: (done: () => void): void => done(),
@@ -84,6 +86,7 @@ class Bench {
       readLimitMs: () => 1000,
       advanced: () => undefined,
       failed: (error) => void this.failures.push(error),
+      failpoints: this.failpoints,
     });
   }
 
@@ -236,7 +239,7 @@ test('the next entry is applied after all watchers have been told of the last on
   const bench = await Bench.open();
   const told: number[] = [];
   let allNotified: (() => void) | undefined;
-  bench.watchers.collect = (revision) => told.push(revision) !== 2;
+  bench.watchers.notify = (revision) => told.push(revision) !== 2;
   bench.watchers.afterNotified = (done) => void (allNotified = done);
   bench.applier.committed([put(1), put(2), put(3), put(4)]);
   await bench.turns(3);
@@ -249,15 +252,28 @@ test('the next entry is applied after all watchers have been told of the last on
   expect(bench.settled).toEqual([1, 2, 3, 4]);
 });
 
-test('watchers are told of a slice before a compaction takes the previous pairs', async () => {
+test('with failpoints a batch ends early only before an entry for which one fires', async () => {
   const bench = await Bench.open();
-  const seen: string[] = [];
-  bench.watchers.collect = (revision) => seen.push(`collect ${revision}`) > 0;
-  bench.watchers.notifyCollected = () => seen.push(`tell, compacted at ${bench.state.store.compactRevision}`) > 0;
-  const compaction = entryOf(3, 'compaction', etcdserverpb.CompactionRequest.encode({ revision: 3 }).finish());
-  bench.applier.committed([put(1), put(2), compaction]);
+  const commit = vi.spyOn(bench.backend, 'commit');
+  let reached = 0;
+  bench.failpoints.reach = () => (++reached === 4 ? Promise.resolve(undefined) : undefined);
+  bench.applier.committed([1, 2, 3, 4, 5].map((index) => put(index)));
   await bench.turns(3);
-  expect(seen).toEqual(['collect 2', 'collect 3', 'tell, compacted at -1', 'tell, compacted at 3']);
+  expect([commit.mock.calls.map(([{ index }]) => index), reached]).toEqual([[3, 5], 5]);
+});
+
+test('a long entry waits between its steps while the backend is behind', async () => {
+  const bench = await Bench.open();
+  bench.applier.committed([put(1), fill(2, 2 * KEYS_PER_STEP)]);
+  await bench.turns(20);
+  const written = signal();
+  vi.spyOn(bench.backend, 'pressure').mockReturnValueOnce(written.promise);
+  bench.applier.committed([deleteAll(3)]);
+  await bench.turns(20);
+  expect(bench.applier.index).toBe(2);
+  written.resolve();
+  await bench.turns(20);
+  expect(bench.applier.index).toBe(3);
 });
 
 test('a long entry begins after all watchers have been told of the entries before it', async () => {
@@ -265,7 +281,7 @@ test('a long entry begins after all watchers have been told of the entries befor
   bench.applier.committed([put(1), fill(2, 2 * KEYS_PER_STEP)]);
   await bench.turns(20);
   let allNotified: (() => void) | undefined;
-  bench.watchers.notifyCollected = () => bench.applier.index !== 3;
+  bench.watchers.notify = () => bench.applier.index !== 3;
   bench.watchers.afterNotified = (done) => void (allNotified = done);
   bench.applier.committed([put(3), deleteAll(4)]);
   await bench.turns(20);
@@ -292,7 +308,7 @@ test('the next slice waits while too many events are still to be sent', async ()
 test('the pace hears how far the applier is behind', async () => {
   const bench = await Bench.open();
   const asked = vi.spyOn(bench.pace, 'shouldWait');
-  bench.watchers.collect = (revision) => revision !== 3;
+  bench.watchers.notify = (revision) => revision !== 3;
   bench.applier.committed([put(1), put(2), put(3), put(4), put(5)]);
   await bench.turns(3);
   expect(asked.mock.calls).toEqual([

@@ -70,7 +70,7 @@ test('the channel of a stream that sends never fills up', async () => {
     get given() {
       slowest = Math.max(slowest, watchable.gauges.slowWatchers);
       const response = stream.take();
-      told += response?.events.length ?? 0;
+      told += response?.list.count ?? 0;
       return response === undefined ? 1 : 0;
     },
     wanted: 1,

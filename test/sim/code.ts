@@ -38,15 +38,13 @@ const narrowed = (file: string, from: string, to: string): Patch => ({ file, fro
 const NARROWED: readonly Patch[] = [
   narrowed('watch/limits.ts', 'CHANNEL_RESPONSES_MAX = 128', 'CHANNEL_RESPONSES_MAX = 3'),
   narrowed('watch/limits.ts', 'CHANNEL_RESPONSES_LOW = 64', 'CHANNEL_RESPONSES_LOW = 1'),
-  narrowed('watch/limits.ts', 'GATHERED_EVENTS_MAX = 16', 'GATHERED_EVENTS_MAX = 2'),
+  narrowed('watch/limits.ts', 'coalescedMax: 16', 'coalescedMax: 2'),
   narrowed('watch/limits.ts', 'CHANNEL_BYTES_MAX: number = 8 * MIB', 'CHANNEL_BYTES_MAX: number = 600'),
   narrowed('watch/limits.ts', 'UNSENT_BYTES_MAX: number = 8 * MIB', 'UNSENT_BYTES_MAX: number = 500'),
   // With readMax 1, every transaction would be read in steps, and none would get into a batch.
-  narrowed(
-    'watch/limits.ts',
-    'toldMax: 16_384, matchedMax: 2048, readMax: 256, movedMax: 1000',
-    'toldMax: 1, matchedMax: 1, readMax: 2, movedMax: 1',
-  ),
+  narrowed('watch/limits.ts', 'readMax: STEP_RECORDS', 'readMax: 2'),
+  narrowed('watch/limits.ts', 'notifiedMax: 16 * STEP_ITEMS', 'notifiedMax: 1'),
+  narrowed('watch/limits.ts', 'movedMax: STEP_ITEMS', 'movedMax: 1'),
   narrowed('mvcc/steps.ts', 'KEYS_PER_STEP = 256', 'KEYS_PER_STEP = 1'),
   narrowed('watch/limits.ts', 'WATCHERS_PER_SYNC_MAX = 512', 'WATCHERS_PER_SYNC_MAX = 3'),
   narrowed('watch/limits.ts', 'SYNC_REVISIONS_MAX = 10_000', 'SYNC_REVISIONS_MAX = 7'),

@@ -10,8 +10,9 @@
  */
 
 import { below, inRange, type KeyRange, type Prng, pick } from '../../src/base/index.ts';
-import { AUTO_WATCH_ID, type SharedEvent, type WatchResponse, type WatchStream } from '../../src/watch/index.ts';
+import { AUTO_WATCH_ID, type SharedEvent, type WatchStream } from '../../src/watch/index.ts';
 import type { SimulatedClock } from '../support/simulated-clock.ts';
+import { type TakenResponse, takeResponse } from '../support/take-response.ts';
 import { describePair, pairOf } from './clients.ts';
 import type { History, HistoryEvent } from './history.ts';
 import type { ProcessLife, Reader, Server } from './process.ts';
@@ -303,8 +304,14 @@ export class Watchers {
     stream.isReading = false;
     if (!this.#streams.includes(stream)) return;
     for (;;) {
-      const response = stream.stream.take();
+      const response = takeResponse(stream.stream);
       if (response === undefined) return;
+      if (response.isLost) {
+        const { firstRevision } = response.list;
+        ensure(firstRevision <= this.#options.history.compacted, () => `revision ${firstRevision} is lost`);
+        this.#close(stream);
+        return;
+      }
       if (response.watchers.length === 0) this.#heardOfAll(stream, response.revision);
       for (const { id } of response.watchers) this.#heard(stream, response, id);
       if (stream.paceMs === READ_AT_ONCE) continue;
@@ -319,11 +326,11 @@ export class Watchers {
     for (const watching of stream.watching.values()) this.#promised(watching, revision);
   }
 
-  #heard(stream: Stream, response: WatchResponse, watchId: number): void {
+  #heard(stream: Stream, response: TakenResponse, watchId: number): void {
     const { kind, revision } = response;
     const watching = stream.watching.get(watchId);
     ensure(watching !== undefined, () => `stream ${stream.number} hears of ${watchId}, which it does not watch`);
-    if (kind === 'bookmark') this.#promised(watching, revision);
+    if (kind === 'progress') this.#promised(watching, revision);
     else if (kind === 'compacted') this.#compacted(stream, watchId, watching, response);
     else this.#told(watching, response);
   }
@@ -339,7 +346,7 @@ export class Watchers {
     watching.cursor = Math.max(watching.cursor, revision + 1);
   }
 
-  #compacted(stream: Stream, watchId: number, watching: Watching, { compactRevision }: WatchResponse): void {
+  #compacted(stream: Stream, watchId: number, watching: Watching, { compactRevision }: TakenResponse): void {
     const { history, trace } = this.#options;
     trace.note(`watcher ${watching.number} at ${watching.cursor} is cancelled: compacted at ${compactRevision}`);
     ensure(
@@ -353,7 +360,7 @@ export class Watchers {
     watching.cursor = compactRevision;
   }
 
-  #told(watching: Watching, { events }: WatchResponse): void {
+  #told(watching: Watching, { events }: TakenResponse): void {
     const { trace } = this.#options;
     trace.note(
       () => `watcher ${watching.number} is told ${events.map(({ event }) => `${event.main}.${event.sub}`).join(' ')}`,

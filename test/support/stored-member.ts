@@ -63,8 +63,7 @@ export class StoredMember extends FakeMember {
     this.revision = this.#state.currentRevision;
     if (!applied.ok) return applied;
     this.authTracker.applied(asked, this.#index);
-    const events = applied.events ?? this.#state.eventsOf(this.revision);
-    if (events.length > 0) this.watchable.notify(this.revision, events);
+    if (applied.events?.length !== 0) this.watchable.notify(this.revision, applied.events);
     const { result } = applied;
     if (result.kind === 'auth') return { ok: true, result: { ...result, index: this.#index } };
     if (result.kind !== 'compaction') return { ok: true, result };

@@ -1,7 +1,7 @@
 /** A History in memory for tests: all revisions in a list, and a strict eye on who reads what compaction has taken. */
 
 import { assert, type Bytes, bytesOf, keyOf, present } from '../../src/base/index.ts';
-import { decodeKeyValue, type Event, encodeKeyValue, type History } from '../../src/mvcc/index.ts';
+import { decodeKeyValue, type Event, encodeKeyValue, type History, type PinnedRevision } from '../../src/mvcc/index.ts';
 
 /** 'put a 1' or 'del a' */
 export type Change =
@@ -19,6 +19,7 @@ export class FakeHistory implements History {
   compactRevision = -1;
   /** Revisions read, for tests that bound it. */
   reads = 0;
+  pins = 0;
   readonly #revisions = new Map<number, readonly Event[]>();
   readonly #live = new Map<string, Pair>();
   readonly #previous = new Map<Event, Bytes>();
@@ -61,6 +62,28 @@ export class FakeHistory implements History {
   previousOf(event: Event): Bytes | undefined {
     // A pair that was replaced at or before the compact revision is gone.
     return event.main <= this.compactRevision ? undefined : this.#previous.get(event);
+  }
+
+  pin(main: number): PinnedRevision {
+    const events = this.eventsOf(main);
+    const hasPrevious = main > this.compactRevision;
+    let isPinned = true;
+    this.pins++;
+    return {
+      eventsOf(from, to) {
+        assert(isPinned, 'a read after the release');
+        return events.slice(from, to);
+      },
+      previousOf: (event) => (hasPrevious ? this.pinnedPreviousOf(event) : undefined),
+      release: () => {
+        if (isPinned) this.pins--;
+        isPinned = false;
+      },
+    };
+  }
+
+  pinnedPreviousOf(event: Event): Bytes | undefined {
+    return this.#previous.get(event);
   }
 
   #change(change: Change, pair: Pair | undefined, main: number, sub: number): Event {

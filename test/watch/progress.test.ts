@@ -1,8 +1,8 @@
 /** The work that a progress request causes on a stream with many watchers. */
 
 import { expect, test, vi } from 'vitest';
-import { PLAIN, WatchableStore, watchIdOf } from '../../src/watch/index.ts';
-import { REVISION_LIMITS } from '../../src/watch/limits.ts';
+import { PLAIN, WatchableStore } from '../../src/watch/index.ts';
+import { WATCH_LIMITS } from '../../src/watch/limits.ts';
 import { WatchersById } from '../../src/watch/watchers-by-id.ts';
 import { FakeHistory } from './fake-history.ts';
 import { FiniteClock } from './finite-clock.ts';
@@ -13,7 +13,7 @@ const IDS = Array.from({ length: 45 }, (_, at) => at + 1);
 /** A turn takes a millisecond. */
 function streamOf(startOf: (id: number) => number) {
   const [history, clock] = [new FakeHistory(), new FiniteClock(1)];
-  const store = new WatchableStore(history, clock, { limits: { ...REVISION_LIMITS, toldMax: 5, movedMax: SLICE } });
+  const store = new WatchableStore(history, clock, { limits: { ...WATCH_LIMITS, notifiedMax: 5, movedMax: SLICE } });
   const stream = store.newWatchStream({ peer: '', user: '', readable() {} });
   for (const id of IDS)
     stream.watch({ id, range: { key: 'k', end: undefined }, startRev: startOf(id), options: PLAIN });
@@ -23,8 +23,8 @@ function streamOf(startOf: (id: number) => number) {
   const read = (): number => {
     let count = 0;
     for (let response = stream.take(); response !== undefined; response = stream.take()) {
-      if (response.kind !== 'bookmark') continue;
-      marks.set(watchIdOf(response.watchers[0]), response.revision);
+      if (response.kind !== 'progress') continue;
+      marks.set(response.watchers[0]?.id ?? -1, response.revision);
       count++;
     }
     return count;

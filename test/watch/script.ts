@@ -13,7 +13,8 @@
  */
 
 import { assert, KEY_INFINITY, type KeyRange } from '../../src/base/index.ts';
-import { type RevisionLimits, WatchableStore, type WatchResponse, type WatchStream } from '../../src/watch/index.ts';
+import { WATCH_LIMITS, WatchableStore, type WatchLimits, type WatchStream } from '../../src/watch/index.ts';
+import { type TakenResponse, takeResponse } from '../support/take-response.ts';
 import { type Change, describePair, FakeHistory } from './fake-history.ts';
 import { FiniteClock } from './finite-clock.ts';
 
@@ -89,17 +90,19 @@ export class Story {
     else if (command === 'snapshot') this.#snapshot(rest);
     else if (command === 'restore') this.#store.restore();
     else if (command === 'slices') {
-      const told = number('told');
-      this.#limit({ toldMax: told, matchedMax: number('matched'), readMax: number('read'), movedMax: told });
-    } else if (command === 'gauges') this.#gauges();
+      const watchers = number('watchers');
+      const coalescedMax = number('coalesced', WATCH_LIMITS.coalescedMax);
+      this.#limit({ notifiedMax: watchers, readMax: number('read'), movedMax: watchers, coalescedMax }, 1);
+    } else if (command === 'uncoalesced') this.#limit({ ...WATCH_LIMITS, coalescedMax: 1 }, 0);
+    else if (command === 'gauges') this.#gauges();
     else if (command === 'describe') this.#describe();
     else throw new Error(`no such command: ${command}`);
   }
 
   /** To begin with: so much is done with a revision at once, and as much each millisecond that follows. */
-  #limit(limits: RevisionLimits): void {
+  #limit(limits: WatchLimits, iterationMs: number): void {
     this.#store.stop();
-    this.#clock = new FiniteClock(1);
+    this.#clock = new FiniteClock(iterationMs);
     this.#store = new WatchableStore(this.#history, this.#clock, { limits });
     this.#store.start();
   }
@@ -168,9 +171,13 @@ export class Story {
   #drain(name: string, count: number): void {
     const stream = this.#stream(name);
     for (let i = 0; i < count; i++) {
-      const response = stream.take();
+      const response = takeResponse(stream);
       if (response === undefined) break;
-      this.#say(...describeResponse(response).map((line) => `${name} ${line}`));
+      this.#say(
+        describeResponse(response)
+          .map((line) => `${name} ${line}`)
+          .join('\n'),
+      );
     }
   }
 
@@ -227,7 +234,7 @@ function abridged(lines: readonly string[]): string[] {
   return shown;
 }
 
-function describeEvent(response: WatchResponse, index: number): string {
+function describeEvent(response: TakenResponse, index: number): string {
   const shared = response.events[index];
   assert(shared !== undefined, 'no such event');
   const { event } = shared;
@@ -240,14 +247,14 @@ function describeEvent(response: WatchResponse, index: number): string {
 }
 
 /** A line for each of the watchers that share it. */
-export function describeResponse(response: WatchResponse): string[] {
+export function describeResponse(response: TakenResponse): string[] {
   const { watchers } = response;
   if (watchers.length === 0) return [`all ${describeWhat(response)}`];
   return watchers.map(({ id }, i) => `${i === 0 ? '' : '+ '}w${id} ${describeWhat(response)}`);
 }
 
-function describeWhat(response: WatchResponse): string {
-  if (response.kind === 'bookmark') return `rev=${response.revision} bookmark`;
+function describeWhat(response: TakenResponse): string {
+  if (response.kind === 'progress') return `rev=${response.revision} bookmark`;
   if (response.kind === 'compacted')
     return `rev=${response.revision} canceled, compacted at ${response.compactRevision}`;
   const { length } = response.events;

@@ -1,22 +1,21 @@
 /** One pass of syncWatchers. */
 
 import { afterEach, expect, test, vi } from 'vitest';
+import { SLICE_MS } from '../../src/base/index.ts';
 import type { Event } from '../../src/mvcc/index.ts';
 import {
-  ENDED_PER_TURN_MAX,
   PLAIN,
-  type RevisionLimits,
-  SharedEvent,
   SYNC_REVISIONS_MAX,
-  SYNC_TIME_MS_MAX,
+  WATCH_LIMITS,
   WATCHERS_PER_SYNC_MAX,
   WatchableStore,
+  type WatchLimits,
   type WatchStream,
-  watchIdOf,
 } from '../../src/watch/index.ts';
 import { WatcherGroup } from '../../src/watch/watcher-group.ts';
 import { WatchersById } from '../../src/watch/watchers-by-id.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
+import { takeResponse } from '../support/take-response.ts';
 import { FakeHistory } from './fake-history.ts';
 import { FiniteClock } from './finite-clock.ts';
 
@@ -43,7 +42,7 @@ function watch(stream: WatchStream, startRev: number, key = 'k'): void {
 /** Revisions of the last events taken, a response each. */
 function taken(stream: WatchStream): number[] {
   const revisions: number[] = [];
-  for (let response = stream.take(); response !== undefined; response = stream.take()) {
+  for (let response = takeResponse(stream); response !== undefined; response = takeResponse(stream)) {
     revisions.push(response.events.at(-1)?.event.main ?? 0);
   }
   return revisions;
@@ -58,7 +57,7 @@ test('watchers with the same range, cursor and options share a batch, and others
     return stream;
   });
   bench.store.syncWatchers();
-  const batches = streams.map((stream) => stream.take()?.events);
+  const batches = streams.map((stream) => takeResponse(stream)?.events);
   expect(batches.map((batch) => batches.indexOf(batch))).toEqual([0, 0, 0, 3, 4, 5]);
   expect(batches.map((batch) => batch?.length)).toEqual([10, 10, 10, 9, 10, 10]);
 });
@@ -109,8 +108,8 @@ test.each([
     watch(stream, 2, 'k0');
     store.syncWatchers();
     // It looks at the clock after some events only.
-    expect(history.reads).toBeGreaterThanOrEqual(SYNC_TIME_MS_MAX);
-    expect(history.reads).toBeLessThan(SYNC_TIME_MS_MAX + beyond);
+    expect(history.reads).toBeGreaterThanOrEqual(SLICE_MS);
+    expect(history.reads).toBeLessThan(SLICE_MS + beyond);
     expect(taken(stream)).toEqual([1 + history.reads]);
   },
 );
@@ -163,9 +162,9 @@ test('every compacted watcher is told once, in several passes', () => {
   watch(alive, 15);
   for (let pass = 0; pass < 10; pass++) bench.store.syncWatchers();
   const told = new Set<number>();
-  for (let response = stream.take(); response !== undefined; response = stream.take()) {
+  for (let response = takeResponse(stream); response !== undefined; response = takeResponse(stream)) {
     expect(response).toMatchObject({ kind: 'compacted', compactRevision: 15, revision: 0 });
-    const id = watchIdOf(response.watchers[0]);
+    const id = response.watchers[0]?.id ?? -1;
     expect(told.has(id)).toBe(false);
     told.add(id);
   }
@@ -186,6 +185,7 @@ test('thousands of watchers on full streams do not delay the others', () => {
     bench.store.notify(bench.history.currentRevision, events);
   };
   apply();
+  bench.clock.advance(20);
   expect(bench.store.gauges.slowWatchers).toBe(2000 - 128);
   watch(free, 2);
   // A revision of so many events takes some passes to read.
@@ -219,7 +219,7 @@ test('a watcher whose batch had no room reads it again only when there is room',
     expect(bench.store.syncWatchers()).toBe(0);
   }
   expect(bench.history.reads).toBe(reads);
-  stream.take();
+  takeResponse(stream);
   bench.store.moveVictims();
   expect(bench.store.syncWatchers()).toBe(1);
   expect(taken(stream)).toHaveLength(2);
@@ -244,7 +244,7 @@ test('ending a stream looks at its watchers once, also if all start in the futur
 test('a stream with very many watchers ends in several turns', () => {
   const bench = new Bench(3);
   const [many, other] = [bench.stream(), bench.stream()];
-  for (let i = 0; i < 3 * ENDED_PER_TURN_MAX; i++) watch(many, i % 2 === 0 ? 0 : 2);
+  for (let i = 0; i < 3 * WATCH_LIMITS.movedMax; i++) watch(many, i % 2 === 0 ? 0 : 2);
   watch(other, 0);
   many.requestProgressAll();
   const left = [bench.store.gauges.watchers];
@@ -256,7 +256,7 @@ test('a stream with very many watchers ends in several turns', () => {
   bench.history.compact(5);
   while ((left.at(-1) ?? 0) > 0) {
     left.push(bench.store.gauges.watchers);
-    expect((left.at(-2) ?? 0) - (left.at(-1) ?? 0)).toBeLessThanOrEqual(ENDED_PER_TURN_MAX);
+    expect((left.at(-2) ?? 0) - (left.at(-1) ?? 0)).toBeLessThanOrEqual(WATCH_LIMITS.movedMax);
     bench.store.syncWatchers();
     bench.clock.advance(1);
   }
@@ -265,7 +265,7 @@ test('a stream with very many watchers ends in several turns', () => {
 });
 
 /** Each pass, or slice, is to do no more than so much. */
-const LIMITS: RevisionLimits = { toldMax: 1000, matchedMax: 50, readMax: 20, movedMax: 100 };
+const LIMITS: WatchLimits = { ...WATCH_LIMITS, notifiedMax: 1000, readMax: 20, movedMax: 100 };
 
 test('the events of a revision with many keys are handled in slices, once for all watchers', () => {
   const history = new FakeHistory();
@@ -281,20 +281,19 @@ test('the events of a revision with many keys are handled in slices, once for al
     return stream;
   });
   const matched = vi.spyOn(WatcherGroup.prototype, 'bucketsOf');
-  const read = vi.spyOn(history, 'previousOf');
-  const sized = vi.spyOn(SharedEvent.prototype, 'sizeBytes');
+  const read = vi.spyOn(history, 'pinnedPreviousOf');
   const expectSlice = (): void => {
-    expect(matched.mock.calls.length).toBeLessThanOrEqual(LIMITS.matchedMax);
-    expect(read.mock.calls.length).toBeLessThanOrEqual(LIMITS.readMax);
-    expect(sized.mock.calls.length).toBeLessThanOrEqual(2 * LIMITS.matchedMax);
-    for (const each of [matched, read, sized]) each.mockClear();
+    expect(matched.mock.calls.length).toBeLessThanOrEqual(LIMITS.readMax);
+    expect(read).not.toHaveBeenCalled();
+    for (const each of [matched, read]) each.mockClear();
   };
   const events = history.apply(keys.map((key) => ({ type: 'delete', key })));
   expect(store.notify(3, events)).toBe(false);
   const done: string[] = [];
   store.afterNotified(() => done.push('all told'));
   for (expectSlice(); done.length === 0; expectSlice()) clock.advance(1);
-  for (const stream of streams) expect(stream.take()?.events).toHaveLength(keys.length);
+  for (const stream of streams) expect(takeResponse(stream)?.events).toHaveLength(keys.length);
+  read.mockClear();
 
   // And the same for those who read it from history.
   for (const stream of streams) {
@@ -302,9 +301,9 @@ test('the events of a revision with many keys are handled in slices, once for al
     stream.watch({ id: 7, range, startRev: 3, options: { ...PLAIN, prevKv: true } });
   }
   while (store.syncWatchers() > 0) expectSlice();
-  const told = streams.map((stream) => stream.take()?.events);
-  expect(told[0]?.map(({ event }) => event.key)).toEqual(keys);
-  for (const each of told) expect(each).toBe(told[0]);
+  const responses = streams.map(takeResponse);
+  expect(responses[0]?.events.map(({ event }) => event.key)).toEqual(keys);
+  for (const response of responses) expect(response?.list).toBe(responses[0]?.list);
 });
 
 test('when a snapshot replaces the store, watchers become unsynced in several turns', () => {
@@ -330,7 +329,7 @@ test('when a snapshot replaces the store, watchers become unsynced in several tu
   while (!hasAnswer) {
     store.moveVictims();
     store.syncWatchers();
-    for (let response = stream.take(); response !== undefined; response = stream.take()) {
+    for (let response = takeResponse(stream); response !== undefined; response = takeResponse(stream)) {
       const { events, kind, revision, watchers } = response;
       const revisions = events.map(({ event }) => event.main);
       if (kind === 'events') for (const { id } of watchers) told.set(id, [...(told.get(id) ?? []), ...revisions]);
@@ -357,7 +356,7 @@ test('watchers of the same event share it', () => {
   two.watch({ id: 0, range, startRev: 0, options: { ...PLAIN, prevKv: true } });
   const events = bench.history.apply([{ type: 'put', key: 'k', value: 'v' }]);
   bench.store.notify(2, events);
-  const responses = [one.take(), two.take(), two.take()];
+  const responses = [takeResponse(one), takeResponse(two), takeResponse(two)];
   // Watchers that get the same share the response.
   expect(responses.map((response) => response?.watchers.length)).toEqual([1, 2, 1]);
   const told = responses.map((response) => response?.events);

@@ -9,12 +9,12 @@ import { assert, inRange, type KeyRange } from '../../src/base/index.ts';
 import type { Event, History } from '../../src/mvcc/index.ts';
 import {
   ALL_WATCHERS,
-  type RevisionLimits,
   WatchableStore,
   type WatcherOptions,
-  type WatchResponse,
+  type WatchLimits,
   type WatchStream,
 } from '../../src/watch/index.ts';
+import { type TakenResponse, takeResponse } from '../support/take-response.ts';
 import type { Change } from './fake-history.ts';
 import { FiniteClock } from './finite-clock.ts';
 
@@ -60,7 +60,7 @@ export class WatchModel {
   readonly #events: Event[] = [];
   readonly #readers: Reader[] = [];
 
-  constructor(world: World, streams: number, limits?: RevisionLimits) {
+  constructor(world: World, streams: number, limits?: WatchLimits) {
     this.#world = world;
     this.#store = new WatchableStore(world.history, this.clock, { limits });
     for (let i = 0; i < streams; i++) this.#open();
@@ -85,15 +85,12 @@ export class WatchModel {
 
   /** Revisions in a row, as in a slice of the applier. It ends early if the store asks for that. */
   applyInRow(revisions: readonly (readonly Change[])[]): void {
-    let isOpen = false;
     for (const changes of revisions) {
       const events = this.#world.apply(changes);
       if (events.length === 0) continue;
       this.#events.push(...events);
-      isOpen = this.#store.collect(this.rev, events);
-      if (!isOpen) break;
+      if (!this.#store.notify(this.rev, events)) break;
     }
-    if (isOpen) this.#store.notifyCollected();
     this.#read();
   }
 
@@ -204,19 +201,24 @@ export class WatchModel {
   }
 
   #read(): void {
-    for (const reader of this.#readers) if (reader.reading) this.#drain(reader, Number.MAX_SAFE_INTEGER);
+    for (const reader of this.#readers.slice()) if (reader.reading) this.#drain(reader, Number.MAX_SAFE_INTEGER);
   }
 
   #drain(reader: Reader, count: number): void {
     for (let i = 0; i < count; i++) {
-      const response = reader.stream.take();
+      const response = takeResponse(reader.stream);
       if (response === undefined) return;
+      if (response.isLost) {
+        assert(response.list.firstRevision <= this.compactRev, 'a revision is lost that was not compacted');
+        this.reopen(this.#readers.indexOf(reader));
+        return;
+      }
       if (response.watchers.length === 0) this.#look(reader, response, ALL_WATCHERS);
       for (const { id } of response.watchers) this.#look(reader, response, id);
     }
   }
 
-  #look(reader: Reader, response: WatchResponse, watchId: number): void {
+  #look(reader: Reader, response: TakenResponse, watchId: number): void {
     if (watchId === ALL_WATCHERS) {
       for (const told of reader.told.values()) if (!told.compacted) this.#bookmark(told, response.revision);
       if (response.revision >= reader.awaited) reader.awaited = 0;
@@ -225,12 +227,12 @@ export class WatchModel {
     const told = reader.told.get(watchId);
     assert(told !== undefined, `a response for watcher ${watchId}, which there is not`);
     assert(!told.compacted, `watcher ${watchId} is told something after its end`);
-    if (response.kind === 'bookmark') this.#bookmark(told, response.revision);
+    if (response.kind === 'progress') this.#bookmark(told, response.revision);
     else if (response.kind === 'compacted') this.#compacted(told, response);
     else this.#tell(told, response);
   }
 
-  #tell(told: Told, response: WatchResponse): void {
+  #tell(told: Told, response: TakenResponse): void {
     const [first] = response.events;
     assert(first !== undefined, 'a response without events');
     assert(first.event.main > told.last, 'a revision in two responses');
@@ -259,7 +261,7 @@ export class WatchModel {
     told.bookmark = revision;
   }
 
-  #compacted(told: Told, response: WatchResponse): void {
+  #compacted(told: Told, response: TakenResponse): void {
     assert(response.compactRevision <= this.compactRev, 'compacted at a revision that is not');
     const last = Math.max(told.bookmark, told.startRev - 1, told.last);
     assert(

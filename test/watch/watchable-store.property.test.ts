@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 import { test } from 'vitest';
 import { bytesOf, KEY_INFINITY } from '../../src/base/index.ts';
 import { type PutOperation, Store } from '../../src/mvcc/index.ts';
-import type { RevisionLimits } from '../../src/watch/index.ts';
+import { WATCH_LIMITS, type WatchLimits } from '../../src/watch/index.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { RecordMap } from '../support/record-map.ts';
 import { type Change, FakeHistory } from './fake-history.ts';
@@ -96,7 +96,7 @@ const step = (...bursts: number[]) =>
   );
 type Step = ReturnType<typeof step> extends fc.Arbitrary<infer T> ? T : never;
 
-/** 130 fill a channel, 1100 are more than a batch. */
+/** With UNCOALESCED, 130 fill a channel. 1100 are more than a batch. */
 const MANY = step(3, 130, 400, 1100);
 
 /** A burst leaves no time for slices: each revision is told to the end before the next. */
@@ -150,7 +150,9 @@ function storeWorld(): World {
 }
 
 /** Least of everything in one piece. */
-const ONE: RevisionLimits = { toldMax: 1, matchedMax: 1, readMax: 1, movedMax: 1 };
+const ONE: WatchLimits = { notifiedMax: 1, readMax: 1, movedMax: 1, coalescedMax: 2 };
+
+const UNCOALESCED: WatchLimits = { ...WATCH_LIMITS, coalescedMax: 1 };
 
 const REMOVED_ROWS = 50;
 
@@ -158,7 +160,7 @@ function putOf(key: string, value: string): PutOperation {
   return { kind: 'put', key, value: bytesOf(value), lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
 }
 
-function check(world: () => World, runs: number, step = MANY, limits?: RevisionLimits): void {
+function check(world: () => World, runs: number, step = MANY, limits?: WatchLimits): void {
   fc.assert(
     fc.property(fc.array(step, { minLength: 5, maxLength: 40, size: 'max' }), (steps) => {
       const model = new WatchModel(world(), STREAMS, limits);
@@ -170,15 +172,17 @@ function check(world: () => World, runs: number, step = MANY, limits?: RevisionL
 }
 
 test('every watcher gets its history, or one cancellation because of a compaction', () => {
-  check(fakeWorld, 60);
+  check(fakeWorld, 20);
+  check(fakeWorld, 50, MANY, UNCOALESCED);
 });
 
 test('the same on a real store', () => {
-  check(storeWorld, 30);
+  check(storeWorld, 30, MANY, UNCOALESCED);
+  check(storeWorld, 200, FEW, ONE);
 });
 
 test('the same with large revisions that are told in slices', () => {
   check(fakeWorld, 800, FEW, ONE);
   // Bursts of puts would set a timer each if not all were told at once.
-  check(fakeWorld, 60, MANY, { ...ONE, toldMax: 100 });
+  check(fakeWorld, 60, MANY, { ...ONE, notifiedMax: 100 });
 });

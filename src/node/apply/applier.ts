@@ -1,8 +1,7 @@
 /**
  * Applies committed entries: in order, each one once, synchronously, in slices.
  *
- *     committed entries -> [ machine.apply -> watchable.collect ] for a slice of them
- *                       -> watchable.notifyCollected
+ *     committed entries -> [ machine.apply -> watchable.notify ] for a slice of them
  *                       -> backend.commit: their writes and the applied index, in one batch
  *                       -> the proposals that waited for them, the reads that waited for the index
  *
@@ -15,16 +14,16 @@
  * Outcomes are reported only after the slice's batch is closed, so a client that hears of a write also finds it.
  */
 
-import { type Clock, type Failpoints, InvariantError } from '../../base/index.ts';
+import { type Clock, type Failpoints, InvariantError, SLICE_MS } from '../../base/index.ts';
 import { decodeInternalRequest, encodeConfiguration, ProtocolError } from '../../codec/index.ts';
 import { type Applied, decodeMembershipChange, type MachineRequest } from '../../machine/index.ts';
 import type { CompactionJob } from '../../mvcc/index.ts';
 import type { Entry, Position } from '../../raft/index.ts';
+import { nextTick } from '../../scheduler/index.ts';
 import type { Pace, WatchableStore } from '../../watch/index.ts';
 import type { CompactionResult, Outcome } from '../member.ts';
 import type { Asked, Proposer } from '../propose/proposer.ts';
 import { IndexWaiters } from '../read/index-waiters.ts';
-import { nextTick, SLICE_MS } from '../turn.ts';
 import type { AppliedState } from './applied-state.ts';
 import { machineRequest } from './machine-request.ts';
 
@@ -34,7 +33,7 @@ const SLICE_ENTRIES_MAX = 256;
 export interface ApplierOptions {
   readonly clock: Clock;
   readonly state: AppliedState;
-  readonly watchers: Pick<WatchableStore, 'collect' | 'notifyCollected' | 'afterNotified'>;
+  readonly watchers: Pick<WatchableStore, 'notify' | 'afterNotified'>;
   readonly pace: Pick<Pace, 'shouldWait' | 'onceSent'>;
   /** May have decoded an entry's request already, and receives its outcome. */
   readonly proposals: Pick<Proposer, 'own' | 'settle'>;
@@ -65,7 +64,6 @@ interface LongEntry {
 
 export class Applier {
   readonly #options: ApplierOptions;
-  readonly #sliceEntriesMax: number;
   #index: number;
   #term: number;
   /** Committed, but not applied. Bounded by the number of pending proposals (proposer.ts). */
@@ -81,14 +79,14 @@ export class Applier {
   #allNotified = true;
   /** When the slice's latest entry was applied. The clock is read once for each entry. */
   #now = 0;
+  /** The last entry that has reached its failpoint. */
+  #failpointIndex = 0;
   /** Called when the state is replaced. */
   #onReplaced: () => void = () => undefined;
   readonly #waiters: IndexWaiters;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
-    // A failpoint may wait before any entry, so each entry gets a slice of its own.
-    this.#sliceEntriesMax = options.failpoints === undefined ? SLICE_ENTRIES_MAX : 1;
     this.#index = options.state.backend.applied.index;
     this.#term = options.state.backend.applied.term;
     this.#waiters = new IndexWaiters(options.clock, options.readLimitMs);
@@ -144,8 +142,8 @@ export class Applier {
     this.#running = true;
     try {
       while (this.#queue.length > 0 && !this.#isOver) {
-        if (this.#options.failpoints !== undefined) await this.#passMoment(this.#options.failpoints);
-        this.#applySlice();
+        const failpoint = this.#applySlice();
+        if (failpoint !== undefined) await failpoint;
         if (!this.#allNotified) await this.#untilAllNotified();
         if (this.#long !== undefined && !this.#isOver) await this.#applyLong(this.#long);
         if (!this.#allNotified) await this.#untilAllNotified();
@@ -182,9 +180,12 @@ export class Applier {
     await Promise.race([waiting, replaced]);
   }
 
-  async #passMoment(failpoints: Failpoints): Promise<void> {
-    const isChange = this.#queue[0]?.kind === 'configuration';
-    await failpoints.reach(isChange ? 'beforeApplyOneConfChange' : 'beforeApplyOneEntryNormal');
+  #reachFailpoint({ index, kind }: Entry): PromiseLike<unknown> | undefined {
+    if (index === this.#failpointIndex) return undefined;
+    this.#failpointIndex = index;
+    return this.#options.failpoints?.reach(
+      kind === 'configuration' ? 'beforeApplyOneConfChange' : 'beforeApplyOneEntryNormal',
+    );
   }
 
   async #untilAllNotified(): Promise<void> {
@@ -192,19 +193,23 @@ export class Applier {
     this.#allNotified = true;
   }
 
-  /** Applies entries until the slice's time is up, or until one must be applied in steps. */
-  #applySlice(): void {
+  /**
+   * Applies entries until the slice's time is up, one must be applied in steps, or an armed failpoint delays one.
+   * Returns that delay.
+   */
+  #applySlice(): PromiseLike<unknown> | undefined {
     const { clock, state } = this.#options;
     this.#now = clock.now();
     const until = this.#now + SLICE_MS;
     const outcomes: Told[] = [];
     let count = 0;
+    let failpoint: PromiseLike<unknown> | undefined;
     for (const entry of this.#queue) {
       if (!this.#allNotified) break;
-      if (count > 0 && (count === this.#sliceEntriesMax || this.#now >= until)) break;
+      if (count > 0 && (count === SLICE_ENTRIES_MAX || this.#now >= until)) break;
+      failpoint = this.#reachFailpoint(entry);
+      if (failpoint !== undefined) break;
       const request = this.#requestOf(entry);
-      // A compaction takes previous pairs away, so watchers are told of the entries before it first.
-      if (count > 0 && request?.asked.kind === 'compaction') break;
       if (request !== undefined && state.machine.isLong(request.asked)) {
         this.#long = { entry, request };
         break;
@@ -214,6 +219,7 @@ export class Applier {
       if (told !== undefined) outcomes.push(told);
     }
     if (count > 0) this.#end(count, outcomes);
+    return failpoint;
   }
 
   /** Ends early if the state is replaced or the applier is stopped: the entry is still in the log. */
@@ -227,7 +233,9 @@ export class Applier {
     const steps = state.machine.applySteps(request.asked, request.by, entry.index);
     let step = steps.next();
     while (step.done !== true) {
-      await nextTick(clock);
+      // Asking for the pressure also lets the backend write what the entry has deleted so far.
+      const pressure = state.backend.pressure();
+      await (pressure === undefined ? nextTick(clock) : this.#unlessReplaced(pressure));
       if (this.#long !== long || this.#isOver) return;
       step = steps.next();
     }
@@ -238,7 +246,6 @@ export class Applier {
 
   /** Removes `count` entries from the queue and reports their outcomes. */
   #end(count: number, outcomes: readonly Told[]): void {
-    this.#allNotified &&= this.#options.watchers.notifyCollected();
     this.#queue = count === this.#queue.length ? [] : this.#queue.slice(count);
     this.commit();
     for (const { id, outcome } of outcomes) this.#options.proposals.settle(id, outcome);
@@ -274,9 +281,7 @@ export class Applier {
     this.#index = entry.index;
     this.#term = entry.term;
     if (applied.ok && applied.events?.length !== 0) {
-      const { store } = this.#options.state;
-      const events = applied.events ?? store.eventsOf(store.currentRevision);
-      this.#allNotified = this.#options.watchers.collect(store.currentRevision, events);
+      this.#allNotified = this.#options.watchers.notify(this.#options.state.store.currentRevision, applied.events);
     }
     const begun = this.#now;
     this.#now = this.#options.clock.now();

@@ -4,7 +4,7 @@
  */
 
 import type { Bytes, Clock } from '../../base/index.ts';
-import type { Event, History, Store } from '../../mvcc/index.ts';
+import type { Event, History, PinnedRevision, Store } from '../../mvcc/index.ts';
 import type { DurableBackend, TakeRecord } from '../../storage/index.ts';
 import { Slices } from '../turn.ts';
 
@@ -53,6 +53,10 @@ export class ReplaceableStore<P extends StoreParts = StoreParts> implements Hist
 
   operationsOf(main: number): number {
     return this.#parts.store.operationsOf(main);
+  }
+
+  pin(main: number): PinnedRevision {
+    return this.#parts.store.pin(main);
   }
 
   previousOf(event: Event): Bytes | undefined {

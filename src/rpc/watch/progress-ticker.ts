@@ -6,15 +6,12 @@
  * step.
  */
 
-import { type Clock, fraction, type Prng, type Timer } from '../../base/index.ts';
+import { type Clock, fraction, type Prng, STEP_ITEMS, type Timer } from '../../base/index.ts';
 
 /** Shorter intervals are raised to this. */
 const INTERVAL_MS_MIN = 100;
 
 const JITTER = 0.1;
-
-/** Watchers that are visited before others get their turn. */
-const VISITED_PER_TURN_MAX = 1000;
 
 export class ProgressTicker {
   readonly #clock: Clock;
@@ -63,7 +60,7 @@ export class ProgressTicker {
   }
 
   #visit(watchers: Map<number, boolean>, left: Iterator<[number, boolean]>): void {
-    for (let count = 0; count < VISITED_PER_TURN_MAX; count++) {
+    for (let count = 0; count < STEP_ITEMS; count++) {
       const next = left.next();
       if (next.done === true) {
         this.#timer = this.#clock.after(this.#intervalMs, () => this.#tick());

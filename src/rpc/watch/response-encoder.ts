@@ -4,12 +4,8 @@
  *     [ header ] [ event ] [ event ] ... [ watch_id ]
  *     '------------- the body ---------'
  *
- * A put is sent to many streams, one after the other, so recent bodies are kept. Another response then costs only its
- * watch_id, and most have none (0 is left out). A large response is encoded in steps (large-events.ts). A watcher that
- * asked for fragments gets them: they are divided between events, and all but the last are marked.
- *
- * A batch of history is up to a thousand events, mostly for one watcher. It is written to pooled memory, and not kept.
- * If it comes a second time, several streams share it, and it is encoded like any other response.
+ * A put is sent to many streams, one after the other, so recent bodies are cached. Another message then costs only its
+ * watch_id, and most have none (0 is left out). Responses that are sent in chunks (delivery.ts) share those likewise.
  */
 
 import { type Bytes, EMPTY_BYTES, Recent } from '../../base/index.ts';
@@ -18,13 +14,13 @@ import {
   type EncodedMessage,
   joined,
   lengthOf,
+  PIECE_BYTES_MIN,
   ProtoWriter,
   type ResponseHeader,
   writeHeader,
 } from '../../codec/index.ts';
-import { SHARED_BYTES_MAX, SHARED_RESPONSES_MAX, type WatchResponse, watchIdOf } from '../../watch/index.ts';
+import { CHANNEL_RESPONSES_MAX, type EventList, type SharedEvent, type WatchResponse } from '../../watch/index.ts';
 import type { Message } from '../../wire/index.ts';
-import { copiedBytes, LargeEvents, RUN_BYTES_MAX, RUN_EVENTS_MAX, writeEvents } from './large-events.ts';
 
 /** This member's current header fields. */
 export type HeaderSource = Readonly<Omit<ResponseHeader, 'revision'>>;
@@ -38,63 +34,82 @@ export interface Control {
   readonly reason?: string;
 }
 
-// Field numbers of WatchResponse: proto/rpc.proto.
+/** An encoded EventChunk. */
+export interface EncodedChunk {
+  readonly events: EncodedMessage;
+  readonly bytes: number;
+  readonly next: number | undefined;
+}
+
+// Field numbers of WatchResponse and of mvccpb.Event: proto/rpc.proto, proto/kv.proto.
 const WATCH_ID = 2;
 const CREATED = 3;
 const CANCELED = 4;
 const COMPACT_REVISION = 5;
 const CANCEL_REASON = 6;
 const FRAGMENT = 7;
+const EVENTS = 11;
+const EVENT_TYPE = 1;
+const EVENT_KV = 2;
+const EVENT_PREV_KV = 3;
+const TYPE_DELETE = 1;
+
+/** The approximate size of an event without its KeyValues. */
+const EVENT_HEAD_BYTES = 16;
 
 /** fragment: true */
-const FRAGMENT_MARK: Bytes = Uint8Array.of(FRAGMENT << 3, 1);
+export const FRAGMENT_FIELD: Bytes = Uint8Array.of(FRAGMENT << 3, 1);
+
+/**
+ * A stream sends all that waits before the next one begins, so the cache covers a full channel. With less, a server
+ * that falls behind would encode for each stream, and fall further behind.
+ */
+const CACHED_BODIES_MAX = 2 * CHANNEL_RESPONSES_MAX;
+const CACHED_BODY_BYTES_MAX = 2 * 1024 * 1024;
+
+/** Streams that are further apart in a large revision read it separately. */
+const CACHED_CHUNKS_MAX = 4096;
+const CACHED_CHUNK_BYTES_MAX = 8 * 1024 * 1024;
 
 /** The encoded field watch_id is cached for ids below this. Most are. */
-const KEPT_IDS = 1024;
-const keptIds: (Bytes | undefined)[] = [];
+const CACHED_IDS = 1024;
+const idFields: (Bytes | undefined)[] = [EMPTY_BYTES];
 
-function idField(watchId: number): Bytes {
-  if (watchId === 0) return EMPTY_BYTES;
-  const kept = watchId > 0 && watchId < KEPT_IDS ? keptIds[watchId] : undefined;
-  if (kept !== undefined) return kept;
+export function idField(watchId: number): Bytes {
+  const isCached = watchId >= 0 && watchId < CACHED_IDS;
+  const cached = isCached ? idFields[watchId] : undefined;
+  if (cached !== undefined) return cached;
   const writer = new ProtoWriter();
   writer.numberField(WATCH_ID, watchId);
   const field = Uint8Array.from(joined(writer.finish()));
-  if (watchId > 0 && watchId < KEPT_IDS) keptIds[watchId] = field;
+  if (isCached) idFields[watchId] = field;
   return field;
 }
 
-/** A response of this size to a single watcher is history. */
-const HISTORY_BYTES_MIN = CHUNK_BYTES_MAX;
-
-type Events = WatchResponse['events'];
-
 /** Something encoded, and the fields of the header in it that change. */
-interface Kept<T> {
+interface Cached<T> {
   readonly revision: number;
   readonly term: number;
   readonly encoded: T;
 }
 
-/** What all watchers of a response receive: one message without its watch_id, or several fragments. */
-export type Body = readonly EncodedMessage[];
-
 export class ResponseEncoder {
-  readonly #bodies = new Recent<Events, Kept<Body>>(SHARED_RESPONSES_MAX, SHARED_BYTES_MAX);
-  readonly #bodiesWithPrevious = new Recent<Events, Kept<Body>>(SHARED_RESPONSES_MAX, SHARED_BYTES_MAX);
-  /** Kept as long as a watcher still has to receive them. */
-  readonly #large = new WeakMap<Events, LargeEvents>();
-  readonly #largeWithPrevious = new WeakMap<Events, LargeEvents>();
+  readonly #bodies = new Recent<EventList, Cached<EncodedMessage>>(CACHED_BODIES_MAX, CACHED_BODY_BYTES_MAX);
+  readonly #bodiesWithPrevious = new Recent<EventList, Cached<EncodedMessage>>(
+    CACHED_BODIES_MAX,
+    CACHED_BODY_BYTES_MAX,
+  );
+  /** By the number of the list, prev_kv and the position. */
+  readonly #chunks = new Recent<string, EncodedChunk>(CACHED_CHUNKS_MAX, CACHED_CHUNK_BYTES_MAX);
+  readonly #listNumbers = new WeakMap<EventList, number>();
+  #lists = 0;
   /** The batches of history that have been encoded for one watcher. */
-  readonly #histories = new WeakSet<Events>();
+  readonly #histories = new WeakSet<EventList>();
   readonly #from: HeaderSource;
-  readonly #fragmentBytesMax: number;
-  #header: Kept<Bytes> | undefined;
+  #header: Cached<Bytes> | undefined;
 
-  /** `fragmentBytesMax`: the largest fragment, unless a single event is larger. */
-  constructor(from: HeaderSource, fragmentBytesMax: number) {
+  constructor(from: HeaderSource) {
     this.#from = from;
-    this.#fragmentBytesMax = fragmentBytesMax;
   }
 
   control(revision: number, control: Control): Message {
@@ -105,91 +120,98 @@ export class ResponseEncoder {
     writer.boolField(CANCELED, canceled);
     writer.boolField(CREATED, created);
     writer.bigintField(WATCH_ID, BigInt(watchId));
-    const { clusterId, memberId, term } = this.#from;
-    writeHeader(writer, { clusterId, memberId, revision, term });
+    writer.raw(this.header(revision));
     return writer.finish();
   }
 
-  /**
-   * Encodes a large batch of history for a single watcher as one message. Undefined if the response must be sent as a
-   * body.
-   */
-  history({ watchers, events, revision, bytes }: WatchResponse): Message | undefined {
-    const [watcher] = watchers;
-    if (watcher === undefined || watcher.fragment || watchers.length > 1 || bytes < HISTORY_BYTES_MIN) return undefined;
-    if (events[0]?.event.main === events.at(-1)?.event.main) return undefined;
-    if (this.#histories.has(events)) return undefined;
-    this.#histories.add(events);
-    const writer = new ProtoWriter(bytes, true);
-    writer.numberField(WATCH_ID, watchIdOf(watcher));
-    writeEvents(writer, events, watcher.prevKv);
-    writer.raw(this.#headerField(revision));
-    return writer.finish();
+  /** The whole response as one message to one of its watchers. Its events must be in memory. */
+  message(response: WatchResponse, watchId: number): Message {
+    const { kind, revision, compactRevision, list } = response;
+    if (kind === 'compacted') return this.control(revision, { watchId, canceled: true, compactRevision });
+    if (kind === 'progress') return [this.header(revision), idField(watchId)];
+    const prevKv = response.watchers[0]?.prevKv === true;
+    if (this.#isUnsharedHistory(response)) {
+      const writer = new ProtoWriter(response.bytes, true);
+      writer.numberField(WATCH_ID, watchId);
+      writeEvents(writer, list.events, prevKv);
+      writer.raw(this.header(revision));
+      return writer.finish();
+    }
+    const body = this.#body(response, prevKv);
+    if (watchId === 0) return body;
+    return body instanceof Uint8Array ? [body, idField(watchId)] : [...body, idField(watchId)];
   }
 
-  /**
-   * The events of a response that is too large to be encoded at once; otherwise undefined. All watchers share the
-   * result.
-   */
-  large({ watchers, events, bytes }: WatchResponse): LargeEvents | undefined {
-    if (bytes <= RUN_BYTES_MAX && events.length <= RUN_EVENTS_MAX) return undefined;
-    const prevKv = watchers[0]?.prevKv === true;
-    const kept = prevKv ? this.#largeWithPrevious : this.#large;
-    let large = kept.get(events);
-    if (large === undefined) kept.set(events, (large = new LargeEvents(events, prevKv)));
-    return large;
-  }
-
-  /** Encodes a response that was taken from a stream. `large`: its events, if they are large. */
-  body(response: WatchResponse, large?: LargeEvents): Body {
-    const { kind, watchers, revision, compactRevision } = response;
-    if (kind === 'compacted') return [[this.#headerField(revision), cancelledBy(compactRevision)]];
-    const watcher = watchers[0];
-    if (large === undefined) return this.#whole(response, watcher?.prevKv === true);
-    const head = this.#headerField(revision);
-    const marked = [head, FRAGMENT_MARK];
-    const bytesMax = watcher?.fragment === true ? this.#fragmentBytesMax - lengthOf(marked) : Number.POSITIVE_INFINITY;
-    const parts = large.inParts(bytesMax);
-    return parts.map((part, i) => [...(i < parts.length - 1 ? marked : [head]), ...part]);
-  }
-
-  /** The message to one of the watchers. */
-  message(fragment: EncodedMessage, watchId: number): Message {
-    if (watchId === 0) return fragment;
-    return fragment instanceof Uint8Array ? [fragment, idField(watchId)] : [...fragment, idField(watchId)];
-  }
-
-  /** The body as one message. */
-  #whole({ events, revision, bytes }: WatchResponse, prevKv: boolean): Body {
-    const bodies = prevKv ? this.#bodiesWithPrevious : this.#bodies;
-    const kept = bodies.get(events);
-    const { term } = this.#from;
-    if (kept?.revision === revision && kept.term === term) return kept.encoded;
-    const head = this.#headerField(revision);
-    const writer = new ProtoWriter(head.length + copiedBytes(events, prevKv));
+  /** The events of the chunk at a position, as fields of a WatchResponse. */
+  chunk(list: EventList, position: number, prevKv: boolean): EncodedChunk {
+    if (!this.#listNumbers.has(list)) this.#listNumbers.set(list, this.#lists++);
+    const key = `${this.#listNumbers.get(list)} ${prevKv} ${position}`;
+    const cached = this.#chunks.get(key);
+    if (cached !== undefined) return cached;
+    const { events, next } = list.chunk(position, prevKv);
+    const writer = new ProtoWriter(copiedBytes(events, prevKv));
     writeEvents(writer, events, prevKv);
-    writer.raw(head);
-    const body = [writer.finish()];
-    bodies.set(events, { revision, term, encoded: body }, bytes);
-    return body;
+    const encoded = writer.finish();
+    const chunk = { events: encoded, bytes: lengthOf(encoded), next };
+    this.#chunks.set(key, chunk, chunk.bytes);
+    return chunk;
   }
 
-  #headerField(revision: number): Bytes {
-    const kept = this.#header;
+  header(revision: number): Bytes {
+    const cached = this.#header;
     const { clusterId, memberId, term } = this.#from;
-    if (kept?.revision === revision && kept.term === term) return kept.encoded;
+    if (cached?.revision === revision && cached.term === term) return cached.encoded;
     const writer = new ProtoWriter();
     writeHeader(writer, { clusterId, memberId, revision, term });
-    const field = joined(writer.finish());
-    this.#header = { revision, term, encoded: field };
-    return field;
+    const encoded = joined(writer.finish());
+    this.#header = { revision, term, encoded };
+    return encoded;
+  }
+
+  /**
+   * A batch of history is large and mostly for one watcher, so it is written to pooled memory and not cached. If it
+   * comes a second time, several streams share it, and it is encoded like any other response.
+   */
+  #isUnsharedHistory({ watchers, list, bytes }: WatchResponse): boolean {
+    if (bytes <= CHUNK_BYTES_MAX || watchers.length > 1 || list.firstRevision === list.lastRevision) return false;
+    if (this.#histories.has(list)) return false;
+    this.#histories.add(list);
+    return true;
+  }
+
+  #body({ list, revision, bytes }: WatchResponse, prevKv: boolean): EncodedMessage {
+    const bodies = prevKv ? this.#bodiesWithPrevious : this.#bodies;
+    const cached = bodies.get(list);
+    const { term } = this.#from;
+    if (cached?.revision === revision && cached.term === term) return cached.encoded;
+    const header = this.header(revision);
+    const writer = new ProtoWriter(header.length + copiedBytes(list.events, prevKv));
+    writeEvents(writer, list.events, prevKv);
+    writer.raw(header);
+    const encoded = writer.finish();
+    bodies.set(list, { revision, term, encoded }, bytes);
+    return encoded;
   }
 }
 
-/** canceled: true, compact_revision */
-function cancelledBy(compactRevision: number): Bytes {
-  const writer = new ProtoWriter();
-  writer.numberField(COMPACT_REVISION, compactRevision);
-  writer.boolField(CANCELED, true);
-  return joined(writer.finish());
+/** The bytes of the events that a writer copies. It sends large KeyValues from where they are. */
+function copiedBytes(events: readonly SharedEvent[], prevKv: boolean): number {
+  let bytes = 0;
+  for (const event of events) {
+    const size = event.sizeBytes(prevKv);
+    bytes += size < PIECE_BYTES_MIN ? size : EVENT_HEAD_BYTES;
+  }
+  return bytes;
+}
+
+/** Last event first: a writer writes from back to front. */
+function writeEvents(writer: ProtoWriter, events: readonly SharedEvent[], prevKv: boolean): void {
+  for (let i = events.length - 1; i >= 0; i--) {
+    const { event, previous } = events[i] as SharedEvent;
+    const end = writer.length;
+    if (prevKv && previous !== undefined) writer.bytesField(EVENT_PREV_KV, previous);
+    writer.bytesField(EVENT_KV, event.kv);
+    if (event.type === 'delete') writer.numberField(EVENT_TYPE, TYPE_DELETE);
+    writer.messageField(EVENTS, end);
+  }
 }

@@ -30,12 +30,10 @@ import {
   type WatchReader,
   type WatchResponse,
   type WatchStream,
-  watchIdOf,
 } from '../../watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream, Message } from '../../wire/index.ts';
 import { NO_SUCH_WATCHER, REJECTIONS, rejectionOf } from './cancel-reasons.ts';
-import { Delivery } from './delivery.ts';
-import { RUN_BYTES_MAX } from './large-events.ts';
+import { isChunked, type Messages } from './delivery.ts';
 import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
 import type { Control } from './response-encoder.ts';
@@ -70,8 +68,10 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   #progress: ProgressTicker | undefined;
   /** Undefined while empty. */
   #ctrlStream: Message[] | undefined;
-  /** The response that is being sent, if it takes several messages. */
-  #delivery: Delivery | undefined;
+  /** The response that is being sent, if it takes several messages or steps. */
+  #delivery: Messages | undefined;
+  /** The watchers that have lost their permission since that response was taken. */
+  #revoked: Set<Watcher> | undefined;
   /** The stream is read while this is 0. */
   #holds = 0;
   #isWritable = true;
@@ -260,8 +260,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     const rejection = this.#permit.reasonToCancel({ key, end });
     if (rejection === undefined) return;
     this.#watchStream.cancel(id);
-    // Also drops the rest of a response that is being sent. A client drops the fragments that it has.
-    this.#delivery?.leaveOut(watcher);
+    if (this.#delivery !== undefined) (this.#revoked ??= new Set()).add(watcher);
     this.#progress?.delete(id);
     this.#answer(this.#watchStream.rev(), { watchId: id, canceled: true, reason: rejectionOf(rejection) });
   }
@@ -293,10 +292,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     const { failpoints } = this.#service.options;
     for (let i = 0, bytes = 0; i < SHARE_MESSAGES_MAX && bytes < STEP_BYTES; i++) {
       const message = this.#maySend ? this.#nextMessage(sent) : undefined;
-      if (message === undefined && this.#maySend && this.#delivery?.isUnfinished === true) {
-        bytes += RUN_BYTES_MAX;
-        continue;
-      }
+      if (message === undefined && this.#maySend && this.#delivery !== undefined) return true;
       if (message === undefined) {
         this.#isScheduled = false;
         if (this.#maySend && this.#isHalfClosed) this.#end();
@@ -328,9 +324,10 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   }
 
   #nextMessage(sent: Sent): Message | undefined {
-    const rest = this.#delivery?.next();
-    if (rest !== undefined || this.#delivery?.isUnfinished === true) return rest;
+    const step = this.#delivery?.next();
+    if (step?.done === false) return step.value;
     this.#delivery = undefined;
+    this.#revoked = undefined;
     if (this.#ctrlStream !== undefined) return this.#nextControl(this.#ctrlStream, sent);
     const response = this.#watchStream.take();
     return response === undefined ? undefined : this.#deliver(response, sent);
@@ -348,21 +345,16 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
 
   /** The first message of a response, if it could be encoded at once. There may be more. */
   #deliver(response: WatchResponse, sent: Sent): Message | undefined {
-    const { kind, watchers, events } = response;
-    if (kind === 'bookmark') sent.progress++;
+    const { kind, watchers, list } = response;
+    if (kind === 'progress') sent.progress++;
     else sent.responses += watchers.length;
-    sent.events += watchers.length * events.length;
+    sent.events += watchers.length * list.count;
     if (kind === 'events') this.#progress?.told(watchers);
     else if (kind === 'compacted') for (const { id } of watchers) this.#progress?.delete(id);
-    const { encoder } = this.#service;
-    const history = encoder.history(response);
-    if (history !== undefined) return history;
-    if (watchers.length === 1 && encoder.large(response) === undefined) {
-      const [whole] = encoder.body(response);
-      if (whole !== undefined) return encoder.message(whole, watchIdOf(watchers[0]));
-    }
-    this.#delivery = new Delivery(encoder, response);
-    return this.#delivery.next();
+    const { encoder, delivery } = this.#service;
+    if (watchers.length <= 1 && !isChunked(response)) return encoder.message(response, watchers[0]?.id ?? ALL_WATCHERS);
+    this.#delivery = delivery.messages(response, (watcher) => this.#revoked?.has(watcher) === true);
+    return this.#nextMessage(sent);
   }
 
   #hold(reason: Hold): void {
@@ -399,6 +391,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     this.#progress?.stop();
     this.#watchStream.close();
     this.#ctrlStream = undefined;
+    this.#delivery?.return();
     this.#delivery = undefined;
   }
 }

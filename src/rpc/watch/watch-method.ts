@@ -2,6 +2,7 @@
 
 import { Scheduler } from '../../scheduler/index.ts';
 import type { Method } from '../../wire/index.ts';
+import { Delivery } from './delivery.ts';
 import { PermissionReview } from './permission-review.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import { SendLoops } from './send-loops.ts';
@@ -13,14 +14,18 @@ const FRAGMENT_OVERHEAD_BYTES: number = 512 * 1024;
 
 export function watchMethod(options: WatchOptions): Method {
   const scheduler = new Scheduler(options.clock);
+  const encoder = new ResponseEncoder(options.header);
+  const sendLoops = new SendLoops(options.clock, (kind, seconds, messages, events, latencyMs) => {
+    if (events > 0) options.watchable.delays.add(latencyMs, messages);
+    options.observe(kind, seconds, messages, events, latencyMs);
+  });
+  const delivery = new Delivery(encoder, sendLoops.scheduler, options.requestBytesMax + FRAGMENT_OVERHEAD_BYTES);
   const service: WatchService = {
     options,
-    encoder: new ResponseEncoder(options.header, options.requestBytesMax + FRAGMENT_OVERHEAD_BYTES),
+    encoder,
+    delivery,
     scheduler,
-    sendLoops: new SendLoops(options.clock, (kind, seconds, messages, events, delayMs) => {
-      if (events > 0) options.watchable.delays.add(delayMs, messages);
-      options.observe(kind, seconds, messages, events, delayMs);
-    }),
+    sendLoops,
     review: new PermissionReview(scheduler),
   };
   options.watchable.sendTurns = service.sendLoops;

@@ -3,6 +3,7 @@
 import type { Clock, Failpoints, Prng } from '../../base/index.ts';
 import type { Scheduler } from '../../scheduler/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
+import type { Delivery } from './delivery.ts';
 import type { PermissionReview } from './permission-review.ts';
 import type { HeaderSource, ResponseEncoder } from './response-encoder.ts';
 import type { SendLoops, SentObserver } from './send-loops.ts';
@@ -26,7 +27,8 @@ export interface WatchOptions {
 export interface WatchService {
   readonly options: WatchOptions;
   readonly encoder: ResponseEncoder;
-  /** Limits the time for requests, and for sending. */
+  readonly delivery: Delivery;
+  /** For requests and permission checks. */
   readonly scheduler: Scheduler;
   readonly sendLoops: SendLoops;
   /** Knows all open streams. */

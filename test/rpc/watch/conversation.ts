@@ -1,10 +1,10 @@
 /** A client's conversation with a served watch stream, over a wire whose every push-back is decided by the test. */
 
 import { assert, type Bytes, keyOf, SeededPrng } from '../../../src/base/index.ts';
-import { joined } from '../../../src/codec/index.ts';
+import { collected, isStreamed, joined, lengthOf } from '../../../src/codec/index.ts';
 import { mvccpb, etcdserverpb as pb } from '../../../src/gen/etcd.js';
 import { memberWatchAccess, type WatchOptions, watchMethod } from '../../../src/rpc/index.ts';
-import { WatchableStore } from '../../../src/watch/index.ts';
+import { WatchableStore, type WatchLimits } from '../../../src/watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream, Message } from '../../../src/wire/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
@@ -19,6 +19,8 @@ export class FakeDuplexStream implements DuplexStream {
   ended: CallStatus | 'ok' | undefined;
   failed: unknown;
   paused = false;
+  /** Streamed messages so far. */
+  streamed = 0;
   /** Messages that the client has sent and that are held back. */
   readonly inbox: Bytes[] = [];
   #onMessage: (message: Bytes) => void = () => {};
@@ -28,8 +30,19 @@ export class FakeDuplexStream implements DuplexStream {
   write(message: Message): boolean {
     assert(this.credit > 0, 'a write after one that returned false');
     assert(this.ended === undefined, 'a write after the end');
+    if (isStreamed(message)) {
+      this.streamed++;
+      void this.#pull(message, message.streamedBytes);
+      return false;
+    }
     this.written.push(joined(message));
     return --this.credit > 0;
+  }
+
+  async #pull(message: Message, bytes: number): Promise<void> {
+    const whole = await collected(message);
+    assert(lengthOf(whole) === bytes, 'a streamed message has the length that it announced');
+    if (this.write(whole)) this.#onWritable();
   }
 
   onWritable(listener: () => void): void {
@@ -122,6 +135,7 @@ export interface ConversationOptions {
   readonly clock?: SimulatedClock;
   readonly requestBytesMax?: number;
   readonly progressIntervalMs?: number;
+  readonly limits?: WatchLimits;
   readonly member?: FakeMember;
   readonly token?: string;
   /** Called for each header. */
@@ -142,7 +156,7 @@ export class Conversation {
 
   constructor(options: ConversationOptions = {}) {
     this.clock = options.clock ?? new SimulatedClock();
-    this.store = new WatchableStore(this.history, this.clock);
+    this.store = new WatchableStore(this.history, this.clock, { limits: options.limits });
     const { member = new FakeMember() } = options;
     if (options.token !== undefined) this.call.metadata.set('token', options.token);
     const watchOptions: WatchOptions = {
@@ -223,7 +237,7 @@ export class Conversation {
 
 /** Everything queued in this turn has run. */
 export async function microtasks(): Promise<void> {
-  for (let i = 0; i < 10; i++) await Promise.resolve();
+  for (let i = 0; i < 100; i++) await Promise.resolve();
 }
 
 /** Keys may be given as text. */

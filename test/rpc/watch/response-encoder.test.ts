@@ -6,13 +6,11 @@
 import { expect, test } from 'vitest';
 import { type EncodedMessage, joined, PIECE_BYTES_MIN, piecesOf } from '../../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
-import { Delivery } from '../../../src/rpc/watch/delivery.ts';
-import { RUN_EVENTS_MAX } from '../../../src/rpc/watch/large-events.ts';
 import { ResponseEncoder } from '../../../src/rpc/watch/response-encoder.ts';
 import {
   CHANNEL_RESPONSES_MAX,
-  GATHERED_EVENTS_MAX,
   PLAIN,
+  WATCH_LIMITS,
   WatchableStore,
   type WatcherOptions,
   type WatchResponse,
@@ -21,11 +19,10 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { type Change, FakeHistory } from '../../watch/fake-history.ts';
 
 const HEADER = { clusterId: 1n, memberId: 2n, term: 3 };
-const FRAGMENT_BYTES_MAX = 100_000;
 
 class Bench {
   readonly clock = new SimulatedClock();
-  readonly encoder = new ResponseEncoder(HEADER, FRAGMENT_BYTES_MAX);
+  readonly encoder = new ResponseEncoder(HEADER);
   readonly #history = new FakeHistory();
   readonly #store = new WatchableStore(this.#history, this.clock);
 
@@ -57,7 +54,7 @@ class Bench {
   }
 
   bodies(responses: readonly WatchResponse[]): EncodedMessage[] {
-    return responses.flatMap((response) => this.encoder.body(response));
+    return responses.map((response) => this.encoder.message(response, 0));
   }
 }
 
@@ -80,7 +77,7 @@ test('streams with a full channel get the same bytes, though each sends all of i
   const bench = new Bench();
   const waiting = bench.behind(Array.from({ length: CHANNEL_RESPONSES_MAX }, (_, i) => `${i}`));
   const [one = [], two = []] = waiting.map((responses) => bench.bodies(responses));
-  expect(one).toHaveLength(CHANNEL_RESPONSES_MAX / GATHERED_EVENTS_MAX);
+  expect(one).toHaveLength(CHANNEL_RESPONSES_MAX / WATCH_LIMITS.coalescedMax);
   expect(two.map((body) => one.indexOf(body))).toEqual([...one.keys()]);
 });
 
@@ -92,14 +89,14 @@ test('a batch of history is written to pooled memory for its first stream only',
       true,
     )
     .flat();
-  expect(responses.map((response) => bench.encoder.history(response) !== undefined)).toEqual([true, false]);
+  expect(bench.bodies(responses).map((body) => 'chunks' in body)).toEqual([true, false]);
 });
 
 test('a kept body is not used in a later term', () => {
   const header = { ...HEADER };
-  const encoder = new ResponseEncoder(header, FRAGMENT_BYTES_MAX);
+  const encoder = new ResponseEncoder(header);
   const terms = new Bench().told('v', [PLAIN_ONE, PLAIN_ONE]).map((response) => {
-    const [body = []] = encoder.body(response);
+    const body = encoder.message(response, 0);
     header.term++;
     return Number(pb.WatchResponse.decode(joined(body)).header?.raft_term);
   });
@@ -116,48 +113,16 @@ test('each put has its own content', () => {
 test('a large pair is sent without a copy', () => {
   const bench = new Bench();
   const [response] = bench.told('x'.repeat(PIECE_BYTES_MIN), [PLAIN_ONE]);
-  const pair = response?.events[0]?.event.kv;
+  const pair = response?.list.events[0]?.event.kv;
   const [body] = response === undefined ? [] : bench.bodies([response]);
   expect(piecesOf(body ?? [])).toContain(pair);
 });
 
 test('watchers with ids share the body of a response', () => {
   const bench = new Bench();
-  const [body] = bench.bodies(bench.told('v', [PLAIN_ONE]));
-  const message = bench.encoder.message(body ?? [], 300);
+  const responses = bench.told('v', [PLAIN_ONE]);
+  const [body] = bench.bodies(responses);
+  const message = responses.flatMap((response) => piecesOf(bench.encoder.message(response, 300)));
   expect(piecesOf(message)[0]).toBe(piecesOf(body ?? [])[0]);
   expect(Number(pb.WatchResponse.decode(joined(message)).watch_id)).toBe(300);
-});
-
-test('a revision with very many events is encoded in steps, once for all streams', () => {
-  const bench = new Bench();
-  const keys = Array.from({ length: 5 * RUN_EVENTS_MAX }, (_, i) => `k${i}`);
-  const watchers = [PLAIN_ONE, PLAIN_ONE, { fragment: true }];
-  const responses = bench.toldOf(
-    keys.map((key) => ({ type: 'put', key, value: 'v'.repeat(20) })),
-    watchers,
-  );
-  const steps: number[] = [];
-  const told = responses.map((response) => {
-    const delivery = new Delivery(bench.encoder, response);
-    const messages: EncodedMessage[] = [];
-    let waits = 0;
-    for (let message = delivery.next(); message !== undefined || delivery.isUnfinished; message = delivery.next()) {
-      if (message === undefined) waits++;
-      else messages.push(message);
-    }
-    steps.push(waits);
-    return messages;
-  });
-  expect(steps).toEqual([5, 0, 0]);
-  // The memory is the same as well.
-  expect(piecesOf(told[1]?.[0] ?? []).at(-1)).toBe(piecesOf(told[0]?.[0] ?? []).at(-1));
-  expect(told.map((messages) => messages.length > 1)).toEqual([false, false, true]);
-  for (const messages of told) {
-    const decoded = messages.map((message) => pb.WatchResponse.decode(joined(message)));
-    expect(decoded.map(({ fragment }) => fragment ?? false)).toEqual(messages.map((_, i) => i < messages.length - 1));
-    const events = decoded.flatMap((response) => response.events ?? []);
-    expect(events.map(({ kv }) => Buffer.from(kv?.key ?? []).toString())).toEqual(keys);
-  }
-  for (const fragment of told[2] ?? []) expect(joined(fragment).length).toBeLessThanOrEqual(FRAGMENT_BYTES_MAX);
 });

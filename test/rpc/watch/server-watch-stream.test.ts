@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest';
 import type { AuthStore } from '../../../src/auth/index.ts';
-import { CHANNEL_RESPONSES_MAX } from '../../../src/watch/index.ts';
+import { CHANNEL_RESPONSES_MAX, WATCH_LIMITS } from '../../../src/watch/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { people, tokenOf } from '../../support/test-auth.ts';
 import { Conversation, describe, microtasks } from './conversation.ts';
+
+/** So that each put takes a slot of the channel. */
+const UNCOALESCED = { limits: { ...WATCH_LIMITS, coalescedMax: 1 } };
 
 test('a watch from its creation to its cancellation', async () => {
   const talk = new Conversation();
@@ -162,7 +165,7 @@ test('progress_notify: a bookmark in each interval without events', async () => 
 });
 
 test('progress_notify waits for a watcher that lags', async () => {
-  const talk = new Conversation({ progressIntervalMs: 100 });
+  const talk = new Conversation({ ...UNCOALESCED, progressIntervalMs: 100 });
   talk.create({ key: 'a', progress_notify: true });
   await talk.hears();
   talk.stream.credit = 1;
@@ -178,7 +181,7 @@ test('progress_notify waits for a watcher that lags', async () => {
 });
 
 test('a client that does not read: the channel fills, memory does not grow, and nothing is lost', async () => {
-  const talk = new Conversation();
+  const talk = new Conversation(UNCOALESCED);
   talk.create({ key: 'a', range_end: '\0' });
   await talk.hears();
   talk.stream.credit = 3;
@@ -349,7 +352,7 @@ test('a half-closed call ends when its client has read everything', async () => 
 test.each(['cancel', 'end'] as const)(
   'over by the client or by the wire (%s): everything goes, whatever was under way',
   async (over) => {
-    const talk = new Conversation();
+    const talk = new Conversation(UNCOALESCED);
     talk.create({ key: 'a', progress_notify: true });
     talk.create({ key: 'a', start_revision: 1 });
     await talk.hears();
