@@ -1,173 +1,165 @@
 /**
- * Encodes the answers of the KV service. KeyValues are stored as bytes and are inserted as they are.
+ * Encodes the responses of the KV service. The KeyValues of ranges and previous values go into a ListWriter as they are
+ * stored; the frames around them are encoded afterwards, when their sizes are known.
  *
- * Answers inside a transaction have a header with only a revision, as in etcd.
+ * Responses inside a transaction have a header with only a revision, as in etcd.
  */
 
-import { assert, type Bytes, unreachable } from '../base/index.ts';
-import type { DeleteRangeResult, OperationResult, PutResult, RangeResult, TxnResult } from '../mvcc/index.ts';
-import { type EncodedMessage, PIECE_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
-import { encodeHeader, type ResponseHeader, writeHeader } from './response-header.ts';
+import { type Bytes, present, type Steps, unreachable } from '../base/index.ts';
+import type { OperationResult, RangeSummary, RangeView, TxnResult } from '../mvcc/index.ts';
+import type { ListWriter } from './list-writer.ts';
+import { joined, ProtoWriter } from './proto-writer.ts';
+import { type ResponseHeader, writeHeader } from './response-header.ts';
 
-/** The size of a header, and of the tag and length of a KeyValue. */
-const HEADER_BYTES = 64;
-const KEY_VALUE_PREFIX_BYTES = 4;
-const EXPECTED_KEY_VALUES_MAX = 256;
+/** RangeResponse.kvs and PutResponse.prev_kv; DeleteRangeResponse.prev_kvs. */
+const KVS = 2;
+const PREV_KVS = 3;
 
-/**
- * Encodes a RangeResponse of any size in steps, so that other work can run between them. The answer is for one client.
- */
-export class RangeResponseEncoder {
-  readonly #header: ResponseHeader;
-  readonly #kvs: readonly Bytes[];
-  readonly #writer: ProtoWriter;
-  /** Pairs that are not written. The last pair is written first. */
-  #left: number;
+/** A list of KeyValues in a response, and its field number. */
+export interface KeyValueList {
+  readonly view: RangeView;
+  readonly field: number;
+}
 
-  constructor(header: ResponseHeader, result: RangeResult) {
-    this.#header = header;
-    this.#kvs = result.kvs;
-    this.#left = result.kvs.length;
-    this.#writer = new ProtoWriter(expectedBytes(result.kvs), true);
-    this.#writer.numberField(4, result.count);
-    this.#writer.boolField(3, result.more);
+/** What was written of a list. */
+export interface WrittenList extends RangeSummary {
+  readonly bytes: number;
+}
+
+/** The lists of a result, in the order of the message. */
+export function listsOf(result: OperationResult, lists: KeyValueList[] = []): KeyValueList[] {
+  if (result.kind === 'range') lists.push({ view: result, field: KVS });
+  else if (result.kind === 'txn') for (const inner of result.results) listsOf(inner, lists);
+  else if (result.previous !== undefined)
+    lists.push({ view: result.previous, field: result.kind === 'put' ? KVS : PREV_KVS });
+  return lists;
+}
+
+/** Reads the lists into `out`, with a gap before, between and after them. Each sort may take `sortBytesMax`. */
+export function* writeLists(
+  out: ListWriter,
+  lists: readonly KeyValueList[],
+  sortBytesMax: number,
+): Steps<WrittenList[]> {
+  const written: WrittenList[] = [];
+  out.gap();
+  for (const { view, field } of lists) {
+    if (written.length > 0) yield;
+    const before = out.bytes;
+    const { rows, count, more, next } = yield* view.read((kv) => out.add(field, kv), sortBytesMax);
+    written.push({ rows, count, more, next, bytes: out.bytes - before });
+    out.gap();
   }
+  return written;
+}
 
-  /** Writes up to `pairsMax` pairs, and stops after `bytesMax` bytes. Returns whether all are written. */
-  step(pairsMax: number, bytesMax: number): boolean {
-    const until = Math.max(this.#left - pairsMax, 0);
-    const bytesUntil = this.#writer.length + bytesMax;
-    while (this.#left > until && this.#writer.length < bytesUntil) {
-      this.#left--;
-      writeKeyValue(this.#writer, 2, this.#kvs[this.#left]);
-    }
-    return this.#left === 0;
-  }
-
-  finish(): EncodedMessage {
-    assert(this.#left === 0, () => `${this.#left} pairs have not been written`);
-    writeHeader(this.#writer, this.#header);
-    return this.#writer.finish();
-  }
+/** The frames of the response for a result: one more than it has lists. A result without lists is its one frame. */
+export function encodeFrames(header: ResponseHeader, result: OperationResult, lists: readonly WrittenList[]): Bytes[] {
+  const frames = new Frames(lists);
+  writeResult(frames, result);
+  writeHeader(frames.writer, header);
+  return frames.finish();
 }
 
 /**
- * A message of a RangeStream: RangeStreamResponse { range_response }. Only the last one has a header, `more` and
- * `count`; the others have only pairs.
+ * The two frames of a message of a RangeStream: RangeStreamResponse { range_response }. Only the last message has a
+ * header, `more` and `count`.
  */
-export function encodeRangeStreamResponse(header: ResponseHeader | undefined, result: RangeResult): EncodedMessage {
-  const writer = new ProtoWriter(expectedBytes(result.kvs));
-  const end = writer.length;
-  if (header === undefined) writeKeyValues(writer, 2, result.kvs);
+export function encodeRangeStreamFrames(header: ResponseHeader | undefined, list: WrittenList): Bytes[] {
+  const frames = new Frames([list]);
+  if (header === undefined) frames.skipList();
   else {
-    writeRange(writer, result);
-    writeHeader(writer, header);
+    writeRange(frames);
+    writeHeader(frames.writer, header);
   }
-  writer.messageField(1, end);
-  return writer.finish();
+  frames.messageField(1, 0);
+  return frames.finish();
 }
 
-export function encodePutResponse(header: ResponseHeader, result: PutResult): EncodedMessage {
-  if (result.prevKv === undefined) return encodeHeader(header);
-  const writer = new ProtoWriter();
-  writePut(writer, result);
-  writeHeader(writer, header);
-  return writer.finish();
-}
+/** Writes a message back to front, as ProtoWriter does, and leaves out its lists. */
+class Frames {
+  readonly writer = new ProtoWriter();
+  readonly #lists: readonly WrittenList[];
+  /** For each list that was left out, the last one first: the bytes of the frames after it. */
+  readonly #cuts: number[] = [];
+  #listBytes = 0;
 
-export function encodeDeleteRangeResponse(header: ResponseHeader, result: DeleteRangeResult): EncodedMessage {
-  const writer = new ProtoWriter(expectedBytes(result.prevKvs));
-  writeDeleteRange(writer, result);
-  writeHeader(writer, header);
-  return writer.finish();
-}
-
-export function encodeTxnResponse(header: ResponseHeader, result: TxnResult): EncodedMessage {
-  const writer = new ProtoWriter();
-  writeTxn(writer, result);
-  writeHeader(writer, header);
-  return writer.finish();
-}
-
-/** An answer with nothing but a header, such as CompactionResponse. */
-export function encodeHeaderOnly(header: ResponseHeader): EncodedMessage {
-  return encodeHeader(header);
-}
-
-// ---- The answers without their headers. The last field is written first. ----
-
-function writeRange(writer: ProtoWriter, result: RangeResult): void {
-  writer.numberField(4, result.count);
-  writer.boolField(3, result.more);
-  writeKeyValues(writer, 2, result.kvs);
-}
-
-function writePut(writer: ProtoWriter, result: PutResult): void {
-  if (result.prevKv !== undefined) writer.bytesField(2, result.prevKv);
-}
-
-function writeDeleteRange(writer: ProtoWriter, result: DeleteRangeResult): void {
-  writeKeyValues(writer, 3, result.prevKvs);
-  writer.numberField(2, result.deleted);
-}
-
-function writeTxn(writer: ProtoWriter, result: TxnResult): void {
-  for (let i = result.results.length - 1; i >= 0; i--) {
-    const inner = result.results[i];
-    assert(inner !== undefined, 'a hole among the results of a transaction');
-    const endOfOp = writer.length;
-    writeResponseOp(writer, inner);
-    writer.messageField(3, endOfOp);
+  constructor(lists: readonly WrittenList[]) {
+    this.#lists = lists;
   }
-  writer.boolField(2, result.succeeded);
+
+  /** The length of the message so far, lists included. */
+  get length(): number {
+    return this.writer.length + this.#listBytes;
+  }
+
+  /** The last list that has not been left out yet. */
+  get list(): WrittenList {
+    return present(this.#lists.at(-1 - this.#cuts.length), 'a list for each view');
+  }
+
+  skipList(): void {
+    this.#listBytes += this.list.bytes;
+    this.#cuts.push(this.writer.length);
+  }
+
+  messageField(field: number, lengthBefore: number): void {
+    this.writer.lengthPrefix(field, this.length - lengthBefore);
+  }
+
+  finish(): Bytes[] {
+    const bytes = joined(this.writer.finish());
+    const frames: Bytes[] = [];
+    let from = 0;
+    for (let i = this.#cuts.length - 1; i >= 0; i--) {
+      const to = bytes.length - (this.#cuts[i] as number);
+      frames.push(bytes.subarray(from, to));
+      from = to;
+    }
+    frames.push(from === 0 ? bytes : bytes.subarray(from));
+    return frames;
+  }
 }
 
-function writeResponseOp(writer: ProtoWriter, result: OperationResult): void {
-  const end = writer.length;
+// ---- The responses without their headers. The last field is written first. ----
+
+function writeResult(frames: Frames, result: OperationResult): void {
   switch (result.kind) {
     case 'range':
-      writeRange(writer, result);
-      writeInnerHeader(writer, result.revision);
-      return writer.messageField(1, end);
+      return writeRange(frames);
     case 'put':
-      writePut(writer, result);
-      writeInnerHeader(writer, result.revision);
-      return writer.messageField(2, end);
+      return result.previous === undefined ? undefined : frames.skipList();
     case 'deleteRange':
-      writeDeleteRange(writer, result);
-      writeInnerHeader(writer, result.revision);
-      return writer.messageField(3, end);
+      if (result.previous !== undefined) frames.skipList();
+      return frames.writer.numberField(2, result.deleted);
     case 'txn':
-      writeTxn(writer, result);
-      // etcd leaves the header of an inner transaction empty.
-      writer.lengthPrefix(1, 0);
-      return writer.messageField(4, end);
+      return writeTxn(frames, result);
     default:
       return unreachable(result);
   }
 }
 
-function writeInnerHeader(writer: ProtoWriter, revision: number): void {
-  const end = writer.length;
-  writer.numberField(3, revision);
-  writer.messageField(1, end);
+function writeRange(frames: Frames): void {
+  frames.writer.numberField(4, frames.list.count);
+  frames.writer.boolField(3, frames.list.more);
+  frames.skipList();
 }
 
-function writeKeyValues(writer: ProtoWriter, field: number, kvs: readonly Bytes[]): void {
-  for (let i = kvs.length - 1; i >= 0; i--) writeKeyValue(writer, field, kvs[i]);
-}
+/** The fields of ResponseOp. */
+const RESPONSE_OP = { range: 1, put: 2, deleteRange: 3, txn: 4 } as const;
 
-function writeKeyValue(writer: ProtoWriter, field: number, kv: Bytes | undefined): void {
-  assert(kv !== undefined, 'a hole among the pairs');
-  writer.bytesField(field, kv);
-}
-
-function expectedBytes(kvs: readonly Bytes[]): number {
-  let bytes = HEADER_BYTES;
-  // Beyond the size of a chunk the estimate does not matter.
-  for (let i = 0; i < kvs.length && i < EXPECTED_KEY_VALUES_MAX; i++) {
-    const { length } = kvs[i] as Bytes;
-    bytes += KEY_VALUE_PREFIX_BYTES + (length < PIECE_BYTES_MIN ? length : 0);
+function writeTxn(frames: Frames, { results, succeeded }: TxnResult): void {
+  const { writer } = frames;
+  for (let i = results.length - 1; i >= 0; i--) {
+    const inner = results[i] as OperationResult;
+    const end = frames.length;
+    writeResult(frames, inner);
+    const headerEnd = frames.length;
+    // etcd leaves the header of an inner transaction empty.
+    if (inner.kind !== 'txn') writer.numberField(3, inner.revision);
+    frames.messageField(1, headerEnd);
+    frames.messageField(RESPONSE_OP[inner.kind], end);
+    frames.messageField(3, end);
   }
-  return bytes;
+  writer.boolField(2, succeeded);
 }

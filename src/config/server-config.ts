@@ -40,6 +40,9 @@ export interface ServerConfig {
   readonly quotaBytes: number;
   /** 0: what fits into memory. Less: no quota. */
   readonly memoryQuotaBytes: number;
+  /** 0 for each: derived from the memory. */
+  readonly responseQuotaBytes: number;
+  readonly cacheBytes: number;
   readonly txnOperationsMax: number;
   readonly requestBytesMax: number;
   readonly streamsMax: number;
@@ -128,6 +131,8 @@ export function configOf(settings: Settings): { config: ServerConfig; notes: Not
     catchUpEntries: settings.number('snapshot-catchup-entries'),
     quotaBytes: settings.number('quota-backend-bytes'),
     memoryQuotaBytes: settings.number('quota-memory-bytes'),
+    responseQuotaBytes: settings.number('quota-response-bytes'),
+    cacheBytes: settings.number('backend-cache-bytes'),
     txnOperationsMax: atLeast(settings, 'max-txn-ops', 1),
     requestBytesMax: Math.min(atLeast(settings, 'max-request-bytes', 1), REQUEST_BYTES_MAX),
     streamsMax: settings.number('max-concurrent-streams') || STREAMS_UNLIMITED,

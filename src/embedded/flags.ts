@@ -22,6 +22,10 @@ export interface ServerFlags {
   readonly quotaBackendBytes?: number | undefined;
   /** Memory of keys at which writes are rejected; 0: what fits, -1: no limit. Default: 0. */
   readonly quotaMemoryBytes?: number | undefined;
+  /** Memory for the large responses of all clients; 0: an eighth of all. Default: 0. */
+  readonly quotaResponseBytes?: number | undefined;
+  /** Memory for cached values; 0: a 32nd of all, up to 64 MiB. Default: 0. */
+  readonly backendCacheBytes?: number | undefined;
   /** Most operations in a transaction. Default: 128. */
   readonly maxTxnOps?: number | undefined;
   /** Largest request of a client, up to 66060288. Default: 1572864. */

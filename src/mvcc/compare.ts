@@ -9,20 +9,19 @@ import { type Bytes, compareBytes, EMPTY_BYTES, type Key, unreachable } from '..
 import { decodeKeyValue, valueOf } from './key-value.ts';
 import type { Compare, CompareOperand, CompareResult } from './operation.ts';
 import type { KeyRevision } from './revision-numbers.ts';
-import { KEPT_BYTES_MAX, type StoreState } from './state.ts';
-import { BYTES_PER_KEY, KEYS_PER_STEP, type Steps } from './steps.ts';
+import { RecordScan, type StoreState } from './state.ts';
+import type { Steps } from './steps.ts';
 
 export class Comparing {
   readonly #state: StoreState;
   readonly #at: number;
-  /** Keys that can still be looked at in this step. */
-  #left = KEYS_PER_STEP;
-  #readBytes = 0;
+  readonly #scan: RecordScan;
 
   /** Compares with the keys as they are at revision `at`. */
   constructor(state: StoreState, at: number) {
     this.#state = state;
     this.#at = at;
+    this.#scan = new RecordScan(state);
   }
 
   /** Whether all comparisons hold. It stops at the first that does not. */
@@ -42,17 +41,12 @@ export class Comparing {
     let found = false;
     let all = true;
     for (let from: Key | undefined = key; from !== undefined; ) {
-      if (this.#left <= 0) {
-        yield;
-        this.#left = KEYS_PER_STEP;
-      }
       let next: Key | undefined;
       this.#state.index.visit(from, end, (entry) => {
-        if (this.#left <= 0) {
+        if (this.#scan.countKey()) {
           next = entry.key;
           return false;
         }
-        this.#left--;
         const revision = entry.get(this.#at);
         if (revision === undefined) return true;
         found = true;
@@ -60,6 +54,7 @@ export class Comparing {
         return all;
       });
       from = next;
+      if (from !== undefined) yield;
     }
     return found ? all : this.#holdsFor(compare, undefined);
   }
@@ -91,11 +86,7 @@ export class Comparing {
   }
 
   #record(revision: KeyRevision | undefined): Bytes {
-    if (revision === undefined) return EMPTY_BYTES;
-    const record = this.#state.record(revision, this.#readBytes > KEPT_BYTES_MAX);
-    this.#readBytes += record.length;
-    this.#left -= Math.floor(record.length / BYTES_PER_KEY);
-    return record;
+    return revision === undefined ? EMPTY_BYTES : this.#scan.record(revision);
   }
 }
 

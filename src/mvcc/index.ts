@@ -9,7 +9,7 @@ export * from './event.ts';
 export { type HashedRecords, HashReading, type HashResult } from './hash.ts';
 export * from './key-value.ts';
 export * from './operation.ts';
-export { RangeReading } from './range.ts';
+export { collectRange } from './range.ts';
 export { RecordsHash } from './records-hash.ts';
 export { StoreCorruptError } from './restore.ts';
 export type { PositionBatch } from './sorted-places.ts';

@@ -42,6 +42,8 @@ import {
 
 /** The numbers that are read for each revision: main, sub, createRevision, version. */
 const NUMBERS = 4;
+/** The `subEnd` of a read that sees all operations of its revision. */
+export const ALL_OPERATIONS: number = Number.POSITIVE_INFINITY;
 /** Revisions of a long history that are passed between two pauses. */
 const LINKS_PER_PAUSE = 4096;
 
@@ -89,9 +91,12 @@ export class KeyIndex {
     return this.#tree.find(key) && isPutAt(this.#tree.words, this.#tree.at);
   }
 
-  /** The put that a read at `revision` sees; undefined if the key is not there then. */
-  get(key: Key, revision: number): KeyRevision | undefined {
-    return this.#tree.find(key) ? read(this.#chains, this.#tree.words, this.#tree.at, revision) : undefined;
+  /**
+   * The put that a read at `revision` sees; undefined if the key is not there then. With `subEnd` the read sees only
+   * the operations of `revision` before that one.
+   */
+  get(key: Key, revision: number, subEnd: number = ALL_OPERATIONS): KeyRevision | undefined {
+    return this.#tree.find(key) ? read(this.#chains, this.#tree.words, this.#tree.at, revision, subEnd) : undefined;
   }
 
   /**
@@ -163,10 +168,11 @@ export class KeyIndex {
    * Counts the keys with from <= key < end that a read at `revision` sees. Looks at keys that have changed since, at
    * their neighbours, and at about `max` in all.
    */
-  count(from: Key, end: Key, revision: number, max: number): PageCount {
+  count(from: Key, end: Key, revision: number, max: number, subEnd: number = ALL_OPERATIONS): PageCount {
     const chains = this.#chains;
-    return this.#tree.count(from, end, revision, max, (words, at) =>
-      mainAt(words, at) <= revision ? isPutAt(words, at) : read(chains, words, at, revision) !== undefined,
+    const whole = subEnd === ALL_OPERATIONS ? revision : revision - 1;
+    return this.#tree.count(from, end, whole, max, (words, at) =>
+      mainAt(words, at) <= whole ? isPutAt(words, at) : read(chains, words, at, revision, subEnd) !== undefined,
     );
   }
 
@@ -277,10 +283,10 @@ export class KeyEntry {
     return length;
   }
 
-  /** The put that a read at `revision` sees; undefined if the key is not there then. */
-  get(revision: number): KeyRevision | undefined {
+  /** As KeyIndex.get. */
+  get(revision: number, subEnd: number = ALL_OPERATIONS): KeyRevision | undefined {
     const { words, at } = this.#at();
-    return read(this.#chains, words, at, revision);
+    return read(this.#chains, words, at, revision, subEnd);
   }
 
   /** Adds a delete at main.sub, which must be later than all revisions of the key. The key must exist. */
@@ -339,13 +345,25 @@ function readNumbers(words: Uint32Array, at: number, into: Float64Array, to: num
   into[to + 3] = versionAt(words, at);
 }
 
-function read(chains: RevisionChains, words: Uint32Array, at: number, revision: number): KeyRevision | undefined {
-  if (mainAt(words, at) <= revision) return revisionAt(words, at);
+function read(
+  chains: RevisionChains,
+  words: Uint32Array,
+  at: number,
+  revision: number,
+  subEnd: number,
+): KeyRevision | undefined {
+  if (isSeen(words, at, revision, subEnd)) return revisionAt(words, at);
   const first = olderAt(words, at);
   if (first === 0) return undefined;
   const above = chains.lastAbove(first, revision);
-  const link = above === 0 ? first : chains.after(above);
+  let link = above === 0 ? first : chains.after(above);
+  while (link !== 0 && !isSeen(chains.wordsOf(link), chains.atOf(link), revision, subEnd)) link = chains.after(link);
   return link === 0 ? undefined : revisionAt(chains.wordsOf(link), chains.atOf(link));
+}
+
+function isSeen(words: Uint32Array, at: number, revision: number, subEnd: number): boolean {
+  const main = mainAt(words, at);
+  return main < revision || (main === revision && subAt(words, at) < subEnd);
 }
 
 /** Moves the newest revision into the chain, before the new one is written over it. */

@@ -2,7 +2,7 @@
  * The requests of the KV service as plain data. codec/ decodes them, rpc/ validates them, the machine carries them out.
  */
 
-import type { Bytes, Key, KeyRange } from '../base/index.ts';
+import type { Bytes, Key, KeyRange, Steps } from '../base/index.ts';
 
 export type SortOrder = 'none' | 'ascend' | 'descend';
 export type SortTarget = 'key' | 'version' | 'create' | 'mod' | 'value';
@@ -24,6 +24,8 @@ export interface RangeOperation {
    * there are any keys, and the read is not counted in the metrics.
    */
   readonly uncounted?: boolean;
+  /** Like `limit`, for the bytes of the KeyValues. The one that reaches it is the last. */
+  readonly bytesMax?: number;
   /** Each 0 for no bound. */
   readonly minModRevision: number;
   readonly maxModRevision: number;
@@ -78,19 +80,44 @@ export type Operation =
 
 // ---- Results. Every KeyValue is encoded bytes (mvccpb.KeyValue). ----
 
+/** Receives a KeyValue, whose bytes are valid only during the call. */
+export type KeyValueSink = (kv: Bytes) => void;
+
+export interface RangeSummary {
+  /** The KeyValues that the sink got. */
+  readonly rows: number;
+  readonly more: boolean;
+  /** Keys in the range, before limit and revision filters. */
+  readonly count: number;
+  /** In the order of keys: the first key that the limit has left out. */
+  readonly next?: Key | undefined;
+}
+
+/** A range at one revision, read on demand (range.ts). It must be pinned before the next compaction can run. */
+export interface RangeView {
+  readonly kind: 'range';
+  /** The store's current revision when the view was made, for the header. It is not the revision that is read. */
+  readonly revision: number;
+  /** Keeps compactions from removing what it reads, until the returned function is called. */
+  pin(): () => void;
+  /** The memory that `read` takes for sorting, if it may take `bytesMax`. */
+  sortBytes(bytesMax: number): number;
+  read(sink: KeyValueSink, sortBytesMax?: number): Steps<RangeSummary>;
+}
+
+/** A range that was read into memory. */
 export interface RangeResult {
   readonly kind: 'range';
   readonly kvs: readonly Bytes[];
   readonly more: boolean;
-  /** Keys in the range, before limit and revision filters. */
   readonly count: number;
-  /** The store's current revision when the range was read, for the header. It is not the revision that was read at. */
   readonly revision: number;
 }
 
 export interface PutResult {
   readonly kind: 'put';
-  readonly prevKv: Bytes | undefined;
+  /** With prev_kv: the KeyValue that was replaced. */
+  readonly previous: RangeView | undefined;
   /** For the header: the revision after the operation. */
   readonly revision: number;
 }
@@ -98,7 +125,8 @@ export interface PutResult {
 export interface DeleteRangeResult {
   readonly kind: 'deleteRange';
   readonly deleted: number;
-  readonly prevKvs: readonly Bytes[];
+  /** With prev_kv: the KeyValues that were deleted. */
+  readonly previous: RangeView | undefined;
   readonly revision: number;
 }
 
@@ -109,4 +137,4 @@ export interface TxnResult {
   readonly revision: number;
 }
 
-export type OperationResult = RangeResult | PutResult | DeleteRangeResult | TxnResult;
+export type OperationResult = RangeView | PutResult | DeleteRangeResult | TxnResult;

@@ -1,231 +1,258 @@
 /**
- * Reads one range in slices, at a revision that is chosen when it begins. The store may be written and compacted
- * meanwhile.
+ * A range at one revision, as a view that is read on demand. Creating it costs nothing, so a member that applies
+ * another member's request never reads its results. Reading it passes the KeyValues to a sink one by one, in steps, and
+ * keeps none. It reads the same every time, as long as it is pinned.
  *
- *     walk     goes through the index key by key: counts, filters, and notes where the rows are
- *     fetch    reads the records of the wanted rows in the wanted order; during the walk, if that is the order of keys
- *
- * The index has nearly all that a range can be sorted and filtered by, so only records that go into the answer are
- * read. Only a sort by value reads all of them. Clients may rely on what etcd does:
+ * The index has nearly all that a range can be sorted and filtered by, so only the records of the result are read,
+ * except for a sort by value. Clients may rely on what etcd does:
  *
  * - `count` is the number of keys in the range, whatever limit and filters say.
- * - A limit without sort order and filters ends the gathering after one row more than the limit. That row tells `more`.
+ * - A limit without sort order and filters ends the search after one row more than the limit. That row sets `more`.
  *   With an order or a filter the limit is applied last.
  * - So a sort target without an order sorts (ascending) only the rows within the limit and the one too many, and then
- *   cuts off the last in the new order.
- * - Rows of keys_only come from the index, so they have no lease. Sorted by value they have one, because the record was
- *   read. (That is 3.7. In 3.4 they always have one.)
+ *   drops the last in the new order.
+ * - Rows of keys_only have no lease, unless they are sorted by value. (That is 3.7. In 3.4 they always have one.)
  */
 
-import { assert, type Bytes, compareBytes, EMPTY_BYTES, type Key, unreachable } from '../base/index.ts';
+import { type Bytes, EMPTY_BYTES, type Key, type KeyRange } from '../base/index.ts';
 import { PageKey } from '../tree/index.ts';
+import { ALL_OPERATIONS, type KeyEntry } from './key-index.ts';
 import { decodeKeyValue, encodeKeyOnly, encodeKeyValue, valueOf } from './key-value.ts';
-import type { RangeOperation, RangeResult } from './operation.ts';
+import type { KeyValueSink, RangeOperation, RangeResult, RangeSummary, RangeView } from './operation.ts';
 import type { KeyRevision } from './revision-numbers.ts';
-import { SlicedSort } from './sliced-sort.ts';
-import { KEPT_BYTES_MAX, type StoreState } from './state.ts';
+import { type RecordPosition, RowSort, type SortSize, sortSize } from './row-sort.ts';
+import { RecordScan, type StoreState } from './state.ts';
+import { KEYS_PER_STEP, type Steps } from './steps.ts';
 
-/** Bytes after which a step ends, however many rows are left in it: large values take long to read. */
-const STEP_BYTES_MAX = 1024 * 1024;
 /** Counting so many keys takes as long as reading a row. */
 const KEYS_COUNTED_PER_ROW = 32;
+/** The memory for a sort whose caller names none. */
+const SORT_BYTES = 1024 * 1024;
 
-/** The index makes the key as a string only when `key` is read. Most ranges need only the keys in the records. */
-interface Keyed {
-  readonly key: Key;
-  readKey?(into: PageKey): void;
-}
-
-/** The key of a row that is being encoded. */
+/** The key of the row that is being encoded. */
 const ROW_KEY = new PageKey();
 
-interface Row extends Keyed {
-  readonly revision: KeyRevision;
-  /** Read only for a sort by value. It has the key. */
-  readonly record: Bytes | undefined;
-  readonly value: Bytes;
-}
+const UNLIMITED = Number.POSITIVE_INFINITY;
 
-export class RangeReading {
-  readonly #state: StoreState;
-  readonly #operation: RangeOperation;
-  /** The newest revision when the read began, for the header. */
-  readonly #newest: number;
-  /** The revision read at. */
-  readonly #at: number;
-  /** Rows are wanted in the order in which the walk finds them, so none are gathered. */
-  readonly #isInOrder: boolean;
-  /** Rows to gather during the walk; 0 for all. */
-  readonly #gatherMax: number;
-  /** The next key to look at; undefined when the walk is done. */
-  #from: Key | undefined;
-  #count = 0;
-  readonly #rows: Row[] = [];
-  readonly #sort: SlicedSort<Row> | undefined;
-  /** How many of #rows have been fetched. */
-  #taken = 0;
-  #more = false;
-  #readBytes = 0;
-  readonly #kvs: Bytes[] = [];
-  #done = false;
-  readonly #unpin: () => void;
+export class StoredRange implements RangeView {
+  readonly kind = 'range';
+  readonly revision: number;
+  readonly state: StoreState;
+  readonly operation: RangeOperation;
+  /** It sees the revisions before `main`, and the operations of `main` before `subEnd`. */
+  readonly main: number;
+  readonly subEnd: number;
+  #rowsMax: number | undefined;
 
   /**
-   * `newest` is the newest revision that the read can see: within a transaction that has written, its own. Throws
-   * RequestError futureRevision, compacted.
+   * `newest` is the newest revision that the read can see. Within a transaction that has written, that is its own, of
+   * which the read sees the first `written` operations. Throws RequestError futureRevision, compacted.
    */
-  constructor(state: StoreState, operation: RangeOperation, newest: number) {
-    this.#state = state;
-    this.#operation = operation;
-    this.#newest = newest;
-    this.#at = state.revisionToRead(operation.revision, newest);
-    this.#isInOrder = operation.sortTarget === 'key' && operation.sortOrder !== 'descend';
-    this.#gatherMax =
-      operation.limit > 0 && operation.sortOrder === 'none' && !isFiltered(operation) ? operation.limit + 1 : 0;
-    this.#from = operation.range.key;
-    const wantedMax = operation.limit > 0 ? operation.limit + 1 : Number.POSITIVE_INFINITY;
-    this.#sort = operation.sortTarget === 'key' ? undefined : new SlicedSort(comparison(operation), wantedMax);
-    this.#unpin = state.pins.acquire(this.#at);
+  constructor(state: StoreState, operation: RangeOperation, newest: number, written: number = ALL_OPERATIONS) {
+    this.revision = newest;
+    this.state = state;
+    this.operation = operation;
+    this.main = state.revisionToRead(operation.revision, newest);
+    this.subEnd = this.main === newest ? written : ALL_OPERATIONS;
     if (operation.uncounted !== true) state.counters.ranges++;
   }
 
-  /** Reads about `rowsMax` more rows. Returns whether the result is there. */
-  step(rowsMax: number): boolean {
-    if (this.#done) return true;
-    const left = this.#from === undefined ? rowsMax : this.#walk(this.#from, rowsMax);
-    if (this.#from === undefined) this.#done = this.#operation.countOnly || this.#isInOrder || this.#fetch(left);
-    if (this.#done) this.close();
-    return this.#done;
+  pin(): () => void {
+    return this.state.pins.acquire(this.subEnd === ALL_OPERATIONS ? this.main : this.main - 1);
   }
 
-  /** The result, after `step` has returned true. */
-  result(): RangeResult {
-    const { countOnly } = this.#operation;
-    assert(this.#done, 'a range that has not been read to its end');
-    return {
-      kind: 'range',
-      kvs: countOnly ? [] : this.#kvs,
-      more: this.#more,
-      count: this.#count,
-      revision: this.#newest,
-    };
+  sortBytes(bytesMax: number): number {
+    return this.#sortSize(bytesMax)?.bytes ?? 0;
   }
 
-  /** Releases the revision. Needed only if the read is given up before its end; otherwise harmless. */
-  close(): void {
-    this.#unpin();
+  read(sink: KeyValueSink, sortBytesMax: number = SORT_BYTES): Steps<RangeSummary> {
+    const reading = new RangeReading(this, sink);
+    const size = this.#sortSize(sortBytesMax);
+    return size === undefined ? reading.inKeyOrder() : reading.sorted(size);
   }
 
-  /** Returns how many of `rowsMax` are left. */
-  #walk(from: Key, rowsMax: number): number {
-    const { end } = this.#operation.range;
-    this.#from = undefined;
-    if (end === undefined) {
-      const revision = this.#state.index.get(from, this.#at);
-      if (revision !== undefined) this.#look({ key: from }, revision);
-      return rowsMax - 1;
-    }
-    const { index } = this.#state;
-    let left = rowsMax;
-    let bytes = 0;
-    if (this.#hasRows) this.#from = from;
-    else
-      index.visit(from, end, (entry) => {
-        if (left <= 0 || bytes >= STEP_BYTES_MAX) {
-          this.#from = entry.key;
-          return false;
-        }
-        left--;
-        const revision = entry.get(this.#at);
-        if (revision === undefined) return true;
-        bytes += this.#look(entry, revision);
-        if (!this.#hasRows) return true;
-        if (this.#operation.uncounted !== true) this.#from = `${entry.key}\0`;
-        return false;
-      });
-    if (this.#from === undefined || left <= 0 || !this.#hasRows) return left;
-    const counted = index.count(this.#from, end, this.#at, left * KEYS_COUNTED_PER_ROW);
-    this.#count += counted.count;
-    this.#from = counted.next;
-    return Math.max(0, Math.floor(counted.left / KEYS_COUNTED_PER_ROW));
+  /** Undefined if nothing has to be sorted. */
+  #sortSize(bytesMax: number): SortSize | undefined {
+    const { countOnly, limit, range, sortOrder, sortTarget } = this.operation;
+    if (countOnly || (sortTarget === 'key' && sortOrder !== 'descend')) return undefined;
+    this.#rowsMax ??= this.#estimateRows(range);
+    return sortSize(Math.min(limit > 0 ? limit : UNLIMITED, this.#rowsMax), sortTarget === 'value', bytesMax);
   }
 
-  /** Whether all wanted rows have been found: the keys that are left are only counted. */
-  get #hasRows(): boolean {
-    if (this.#operation.countOnly) return true;
-    return this.#isInOrder ? this.#more : this.#gatherMax > 0 && this.#gathered === this.#gatherMax;
-  }
-
-  get #gathered(): number {
-    return this.#sort === undefined ? this.#rows.length : this.#sort.length;
-  }
-
-  /** Counts, filters and notes one key that exists at the revision. Returns the bytes that were read for it. */
-  #look(keyed: Keyed, revision: KeyRevision): number {
-    this.#count++;
-    if (this.#operation.countOnly || !passes(this.#operation, revision)) return 0;
-    if (this.#isInOrder) return this.#take(keyed, revision);
-    if (this.#operation.sortTarget === 'value') {
-      const record = this.#record(revision);
-      this.#sort?.add({ key: '', revision, record, value: valueOf(record) });
-      return record.length;
-    }
-    const row = { key: this.#operation.keysOnly ? keyed.key : '', revision, record: undefined, value: EMPTY_BYTES };
-    if (this.#sort === undefined) this.#rows.push(row);
-    else this.#sort.add(row);
-    return 0;
-  }
-
-  /** Returns whether all wanted rows have been fetched. */
-  #fetch(rowsMax: number): boolean {
-    const { limit } = this.#operation;
-    let bytes = 0;
-    for (let left = rowsMax; left > 0 && bytes < STEP_BYTES_MAX; left--) {
-      if (limit > 0 && this.#kvs.length === limit) {
-        this.#more = this.#next() !== undefined;
-        return true;
-      }
-      const row = this.#next();
-      if (row === undefined) return true;
-      bytes += this.#add(this.#keyValue(row, row.revision, row.record));
-    }
-    return false;
-  }
-
-  #next(): Row | undefined {
-    if (this.#sort !== undefined) return this.#sort.next();
-    const at = this.#taken++;
-    return this.#rows[this.#operation.sortOrder === 'descend' ? this.#rows.length - 1 - at : at];
-  }
-
-  /** Fetches a row during the walk. Returns the bytes that were read for it. */
-  #take(keyed: Keyed, revision: KeyRevision): number {
-    const { limit } = this.#operation;
-    this.#more = limit > 0 && this.#kvs.length === limit;
-    return this.#more ? 0 : this.#add(this.#keyValue(keyed, revision));
-  }
-
-  /** Adds a pair to the answer. Returns its bytes. */
-  #add(kv: Bytes): number {
-    this.#kvs.push(kv);
-    return kv.length;
-  }
-
-  #record(revision: KeyRevision): Bytes {
-    const record = this.#state.record(revision, this.#readBytes > KEPT_BYTES_MAX);
-    this.#readBytes += record.length;
-    return record;
-  }
-
-  /** A row's pair as the answer has it. */
-  #keyValue(keyed: Keyed, revision: KeyRevision, record?: Bytes): Bytes {
-    if (!this.#operation.keysOnly) return record ?? this.#record(revision);
-    if (record !== undefined) return encodeKeyValue({ ...decodeKeyValue(record), value: EMPTY_BYTES });
-    if (keyed.readKey === undefined) ROW_KEY.set(keyed.key);
-    else keyed.readKey(ROW_KEY);
-    return encodeKeyOnly(ROW_KEY, revision);
+  /** The keys in the range if they can be counted in one step, otherwise all keys. */
+  #estimateRows({ key, end }: KeyRange): number {
+    if (end === undefined) return 1;
+    const { index } = this.state;
+    const counted = index.count(key, end, this.main, KEYS_PER_STEP * KEYS_COUNTED_PER_ROW, this.subEnd);
+    return counted.next === undefined ? counted.count : index.size;
   }
 }
+
+/** The operation that reads a range as it is, for the previous values of a write. */
+export function previousValuesOf(range: KeyRange): RangeOperation {
+  return {
+    kind: 'range',
+    range,
+    limit: 0,
+    revision: 0,
+    sortOrder: 'none',
+    sortTarget: 'key',
+    serializable: true,
+    keysOnly: false,
+    countOnly: false,
+    uncounted: true,
+    minModRevision: 0,
+    maxModRevision: 0,
+    minCreateRevision: 0,
+    maxCreateRevision: 0,
+  };
+}
+
+/** Reads a view into V8's heap. Only for results that a limit keeps small. */
+export function* collectRange(view: RangeView): Steps<RangeResult> {
+  const kvs: Bytes[] = [];
+  const unpin = view.pin();
+  try {
+    const { count, more } = yield* view.read((kv) => void kvs.push(new Uint8Array(kv)));
+    return { kind: 'range', kvs, more, count, revision: view.revision };
+  } finally {
+    unpin();
+  }
+}
+
+/** Gets a key that exists at the revision; `entry` is undefined for a single key. Returns false to end the walk. */
+type RowVisitor = (revision: KeyRevision, entry: KeyEntry | undefined) => boolean;
+
+/** One pass over a view. */
+class RangeReading {
+  readonly #view: StoredRange;
+  readonly #operation: RangeOperation;
+  readonly #sink: KeyValueSink;
+  readonly #scan: RecordScan;
+  #rows = 0;
+  #bytes = 0;
+
+  constructor(view: StoredRange, sink: KeyValueSink) {
+    this.#view = view;
+    this.#operation = view.operation;
+    this.#sink = sink;
+    this.#scan = new RecordScan(view.state);
+  }
+
+  *inKeyOrder(): Steps<RangeSummary> {
+    const { countOnly, keysOnly, range, uncounted } = this.#operation;
+    if (countOnly) return { rows: this.#rows, count: yield* this.#count(range.key), more: false };
+    let count = 0;
+    const next = yield* this.#walk((revision, entry) => {
+      const isWanted = passes(this.#operation, revision);
+      if (isWanted && this.#isFull) return false;
+      count++;
+      if (isWanted) this.#emit(keysOnly ? this.#keyOnly(revision, entry) : this.#scan.record(revision));
+      return true;
+    });
+    if (next === undefined) return { rows: this.#rows, count, more: false };
+    return { rows: this.#rows, count: count + (uncounted === true ? 1 : yield* this.#count(next)), more: true, next };
+  }
+
+  *sorted(size: SortSize): Steps<RangeSummary> {
+    const scan = this.#scan;
+    const sign = this.#operation.sortOrder === 'descend' ? -1 : 1;
+    const sort = new RowSort(size, sign, (position) => valueOf(scan.record(position)));
+    const count = yield* this.#count(this.#operation.range.key);
+    for (; ; sort.nextPass()) {
+      yield* this.#offerAll(sort);
+      while (sort.sortOne()) if (scan.countKey()) yield;
+      for (let index = 0; index < sort.length; index++) {
+        if (this.#isFull) return { rows: this.#rows, count, more: true };
+        this.#emit(this.#sortedRow(sort.at(index)));
+        if (scan.countKey()) yield;
+      }
+      if (!sort.hasMore || this.#isFull) return { rows: this.#rows, count, more: sort.hasMore };
+    }
+  }
+
+  *#offerAll(sort: RowSort): Steps<void> {
+    const operation = this.#operation;
+    const { limit, sortOrder, sortTarget } = operation;
+    const offersMax = limit > 0 && sortOrder === 'none' && !isFiltered(operation) ? limit + 1 : UNLIMITED;
+    let offers = 0;
+    yield* this.#walk((revision) => {
+      if (offers === offersMax) return false;
+      if (!passes(operation, revision)) return true;
+      if (sortTarget === 'value') sort.offer(revision, 0, valueOf(this.#scan.record(revision)));
+      else sort.offer(revision, sortTarget === 'key' ? offers : revision[RANKS[sortTarget]]);
+      offers++;
+      return true;
+    });
+  }
+
+  /** Visits the keys of the range in order. Returns the key at which the visitor has ended the walk, if it has. */
+  *#walk(visit: RowVisitor): Steps<Key | undefined> {
+    const { main, state, subEnd } = this.#view;
+    const { key, end } = this.#operation.range;
+    if (end === undefined) {
+      const revision = state.index.get(key, main, subEnd);
+      return revision === undefined || visit(revision, undefined) ? undefined : key;
+    }
+    for (let from = key; ; yield) {
+      let next: Key | undefined;
+      let isEnded = false;
+      state.index.visit(from, end, (entry) => {
+        if (!this.#scan.countKey()) {
+          const revision = entry.get(main, subEnd);
+          if (revision === undefined || visit(revision, entry)) return true;
+          isEnded = true;
+        }
+        next = entry.key;
+        return false;
+      });
+      if (next === undefined || isEnded) return next;
+      from = next;
+    }
+  }
+
+  /** Counts the keys from `key` to the end of the range. */
+  *#count(key: Key): Steps<number> {
+    const { main, state, subEnd } = this.#view;
+    const { end } = this.#operation.range;
+    if (end === undefined) return state.index.get(key, main, subEnd) === undefined ? 0 : 1;
+    for (let from = key, count = 0; ; yield) {
+      const counted = state.index.count(from, end, main, KEYS_PER_STEP * KEYS_COUNTED_PER_ROW, subEnd);
+      count += counted.count;
+      if (counted.next === undefined) return count;
+      from = counted.next;
+    }
+  }
+
+  get #isFull(): boolean {
+    const { bytesMax = UNLIMITED, limit } = this.#operation;
+    return (limit > 0 && this.#rows >= limit) || this.#bytes >= bytesMax;
+  }
+
+  #emit(kv: Bytes): void {
+    this.#rows++;
+    this.#bytes += kv.length;
+    this.#sink(kv);
+  }
+
+  #keyOnly(revision: KeyRevision, entry: KeyEntry | undefined): Bytes {
+    if (entry === undefined) ROW_KEY.set(this.#operation.range.key);
+    else entry.readKey(ROW_KEY);
+    this.#scan.countBytes(ROW_KEY.tail.length);
+    return encodeKeyOnly(ROW_KEY, revision);
+  }
+
+  /** A sort keeps no keys, so keys_only needs the record, too. */
+  #sortedRow(position: RecordPosition): Bytes {
+    const { keysOnly, sortTarget } = this.#operation;
+    const record = this.#scan.record(position);
+    if (!keysOnly) return record;
+    const kv = decodeKeyValue(record);
+    return encodeKeyValue({ ...kv, value: EMPTY_BYTES, lease: sortTarget === 'value' ? kv.lease : 0n });
+  }
+}
+
+const RANKS = { version: 'version', create: 'createRevision', mod: 'main' } as const;
 
 function isFiltered(operation: RangeOperation): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = operation;
@@ -240,23 +267,4 @@ function passes(operation: RangeOperation, { main, createRevision }: KeyRevision
     (minCreateRevision === 0 || createRevision >= minCreateRevision) &&
     (maxCreateRevision === 0 || createRevision <= maxCreateRevision)
   );
-}
-
-/** The order of rows for a sort by anything but the key. Rows that compare equal stay in the order of their keys. */
-function comparison({ sortTarget, sortOrder }: RangeOperation): (a: Row, b: Row) => number {
-  const sign = sortOrder === 'descend' ? -1 : 1;
-  switch (sortTarget) {
-    case 'key':
-      return () => 0;
-    case 'version':
-      return (a, b) => sign * (a.revision.version - b.revision.version);
-    case 'create':
-      return (a, b) => sign * (a.revision.createRevision - b.revision.createRevision);
-    case 'mod':
-      return (a, b) => sign * (a.revision.main - b.revision.main);
-    case 'value':
-      return (a, b) => sign * compareBytes(a.value, b.value);
-    default:
-      return unreachable(sortTarget);
-  }
 }

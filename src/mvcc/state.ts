@@ -9,6 +9,7 @@ import { KeyIndex } from './key-index.ts';
 import { OperationCounts } from './operation-counts.ts';
 import { Pins } from './pins.ts';
 import type { KeyRevision } from './revision-numbers.ts';
+import { BYTES_PER_KEY, KEYS_PER_STEP } from './steps.ts';
 
 /**
  * The store's port to the leases: which key is attached to which lease. `lease` implements it. It is told of every put
@@ -48,9 +49,6 @@ export interface StoreCounters {
   /** Records that compactions removed. */
   removedRecords: number;
 }
-
-/** The records that one request reads after so many bytes are not kept for later reads. */
-export const KEPT_BYTES_MAX: number = 16 * 1024 * 1024;
 
 export class StoreState {
   readonly backend: Backend;
@@ -98,5 +96,43 @@ export class StoreState {
     if (revision <= 0) return newest;
     if (revision < this.compactRevision) throw new RequestError('compacted');
     return revision;
+  }
+}
+
+/** A scan stops filling the cache after so many bytes, and after a record of more than so many. */
+const CACHED_SCAN_BYTES_MAX = 1024 * 1024;
+const CACHED_RECORD_BYTES_MAX = 2048;
+
+/** Reads many records for one request: measures its steps, and keeps it from flushing the cache. */
+export class RecordScan {
+  readonly #state: StoreState;
+  #bytes = 0;
+  #isPassing = false;
+  /** Keys that can still be looked at in this step. */
+  #left = KEYS_PER_STEP;
+
+  constructor(state: StoreState) {
+    this.#state = state;
+  }
+
+  /** The bytes are valid until the next read. */
+  record(position: Pick<KeyRevision, 'main' | 'sub'>): Bytes {
+    const record = this.#state.record(position, this.#isPassing);
+    this.#bytes += record.length;
+    this.#isPassing = this.#bytes > CACHED_SCAN_BYTES_MAX || record.length > CACHED_RECORD_BYTES_MAX;
+    this.#left -= 0.5;
+    this.countBytes(record.length);
+    return record;
+  }
+
+  countBytes(bytes: number): void {
+    this.#left -= bytes / BYTES_PER_KEY;
+  }
+
+  /** Counts a key that is looked at. True if the step is over instead: the caller yields, and the next one begins. */
+  countKey(): boolean {
+    if (this.#left-- > 0) return false;
+    this.#left = KEYS_PER_STEP;
+    return true;
   }
 }

@@ -29,17 +29,27 @@ import type {
   PutResult,
   RangeOperation,
   RangeResult,
+  RangeView,
   TxnOperation,
   TxnResult,
 } from './operation.ts';
-import { RangeReading } from './range.ts';
+import { collectRange, StoredRange } from './range.ts';
 import { Restoration } from './restore.ts';
 import { SavedIndexReader, savedBlocks } from './saved-index.ts';
 import { type LeaseBook, type MemoryUse, type StoreCounters, StoreState } from './state.ts';
 import { finish, KEYS_PER_STEP, type Steps } from './steps.ts';
 import { takeRevisionSteps } from './take-revision.ts';
-import { checkPut, executePlan, keysLookedAt, mayWrite, operationsIn, planSteps, readPlan } from './txn.ts';
-import { rangeSteps, WriteTxn } from './write-txn.ts';
+import {
+  checkPut,
+  executePlan,
+  keysLookedAt,
+  mayWrite,
+  operationsIn,
+  planSteps,
+  readPlan,
+  type TxnPlan,
+} from './txn.ts';
+import { WriteTxn } from './write-txn.ts';
 
 export interface AppliedOperation {
   readonly result: PutResult | DeleteRangeResult | TxnResult;
@@ -137,17 +147,17 @@ export class Store implements History {
 
   // ---- Reading ----
 
-  /** Reads a range in one go. Throws RequestError futureRevision, compacted. */
+  /** Reads a small range into memory at once. Throws RequestError futureRevision, compacted. */
   range(operation: RangeOperation): RangeResult {
-    return finish(rangeSteps(this.#state, operation, this.#state.currentRevision));
+    return finish(collectRange(this.view(operation)));
   }
 
   /**
-   * Reads a range in slices, at the revision that is the newest now, or the one asked for. Throws RequestError
+   * A range at the revision that is the newest now, or at the requested one. Throws RequestError
    * futureRevision, compacted.
    */
-  rangeSlices(operation: RangeOperation): RangeReading {
-    return new RangeReading(this.#state, operation, this.#state.currentRevision);
+  view(operation: RangeOperation): RangeView {
+    return new StoredRange(this.#state, operation, this.#state.currentRevision);
   }
 
   /**
@@ -158,12 +168,11 @@ export class Store implements History {
     const state = this.#state;
     assert(!mayWrite(operation), 'a transaction that only reads');
     const newest = state.currentRevision;
-    // The pin holds between the ranges, too.
     const unpin = state.pins.acquire(newest);
     try {
       const plan = yield* planSteps(state, operation, newest);
       if (operationsIn(plan) > 1) state.counters.txns++;
-      return yield* readPlan(state, plan, newest);
+      return readPlan(state, plan, newest);
     } finally {
       unpin();
     }
@@ -202,8 +211,14 @@ export class Store implements History {
       const result = yield* write.deleteRangeSteps(operation);
       return { result, events: write.end() };
     }
-    const plan = yield* planSteps(this.#state, operation, this.#state.currentRevision);
     const write = this.begin();
+    let plan: TxnPlan;
+    try {
+      plan = yield* planSteps(this.#state, operation, this.#state.currentRevision);
+    } catch (error) {
+      write.end();
+      throw error;
+    }
     const result = yield* executePlan(write, plan);
     return { result, events: write.end() };
   }

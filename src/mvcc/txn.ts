@@ -21,9 +21,10 @@ import type {
   TxnOperation,
   TxnResult,
 } from './operation.ts';
+import { StoredRange } from './range.ts';
 import type { StoreState } from './state.ts';
 import type { Steps } from './steps.ts';
-import { rangeSteps, type WriteTxn } from './write-txn.ts';
+import type { WriteTxn } from './write-txn.ts';
 
 /** The operations that a transaction carries out, chosen by the result of its comparisons. */
 export interface TxnPlan {
@@ -31,6 +32,9 @@ export interface TxnPlan {
   readonly succeeded: boolean;
   readonly steps: readonly (RangeOperation | PutOperation | DeleteRangeOperation | TxnPlan)[];
 }
+
+/** A put that keeps its value may copy a megabyte, however small the request is. It counts as so many keys. */
+const KEYS_PER_KEPT_VALUE = 64;
 
 type Write = PutOperation | DeleteRangeOperation;
 
@@ -127,7 +131,7 @@ export function* executePlan(write: WriteTxn, plan: TxnPlan): Steps<TxnResult> {
       if (write.endsStep()) yield;
       results.push(write.put(step));
     } else if (step.kind === 'deleteRange') results.push(yield* write.deleteRangeSteps(step));
-    else if (step.kind === 'range') results.push(yield* write.rangeSteps(step));
+    else if (step.kind === 'range') results.push(write.range(step));
     else results.push(yield* executePlan(write, step));
   }
   return { kind: 'txn', succeeded: plan.succeeded, results, revision: write.revision };
@@ -138,12 +142,12 @@ export function operationsIn(plan: TxnPlan): number {
   return plan.steps.reduce((count, step) => count + (step.kind === 'plan' ? operationsIn(step) : 1), 0);
 }
 
-/** Carries out a plan that only reads, at revision `newest`. The store may be written meanwhile. */
-export function* readPlan(state: StoreState, plan: TxnPlan, newest: number): Steps<TxnResult> {
+/** The result of a plan that only reads, at revision `newest`. */
+export function readPlan(state: StoreState, plan: TxnPlan, newest: number): TxnResult {
   const results: OperationResult[] = [];
   for (const step of plan.steps) {
     assert(step.kind === 'plan' || step.kind === 'range', 'a transaction that only reads');
-    results.push(yield* step.kind === 'plan' ? readPlan(state, step, newest) : rangeSteps(state, step, newest));
+    results.push(step.kind === 'plan' ? readPlan(state, step, newest) : new StoredRange(state, step, newest));
   }
   return { kind: 'txn', succeeded: plan.succeeded, results, revision: newest };
 }
@@ -153,7 +157,8 @@ export function* readPlan(state: StoreState, plan: TxnPlan, newest: number): Ste
  * comparisons and operations, whichever will run.
  */
 export function keysLookedAt(state: StoreState, operation: Operation, max: number): number {
-  if (operation.kind === 'deleteRange' || operation.kind === 'range') return keysIn(state, operation.range, max);
+  if (operation.kind === 'deleteRange') return keysIn(state, operation.range, max);
+  if (operation.kind === 'put' && operation.ignoreValue) return KEYS_PER_KEPT_VALUE;
   if (operation.kind !== 'txn') return 1;
   let count = 0;
   for (const { range } of operation.compare) if (count < max) count += keysIn(state, range, max - count);

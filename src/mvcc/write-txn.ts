@@ -10,7 +10,7 @@
  * current one, where nothing changes. The new revision is visible after the end.
  */
 
-import { assert, type Bytes, type Key, present } from '../base/index.ts';
+import { assert, type Key, type KeyRange, present } from '../base/index.ts';
 import { EventCollector, type RevisionEvents } from './event.ts';
 import { encodeTombstone } from './history.ts';
 import { decodeKeyValue, encodeKeyValue } from './key-value.ts';
@@ -20,10 +20,9 @@ import type {
   PutOperation,
   PutResult,
   RangeOperation,
-  RangeResult,
+  RangeView,
 } from './operation.ts';
-import { RangeReading } from './range.ts';
-import type { KeyRevision } from './revision-numbers.ts';
+import { previousValuesOf, StoredRange } from './range.ts';
 import type { StoreState } from './state.ts';
 import { BYTES_PER_KEY, finish, KEYS_PER_STEP, type Steps } from './steps.ts';
 
@@ -55,25 +54,25 @@ export class WriteTxn {
     const main = this.#main;
     const sub = this.#events.count;
 
-    const replaced = prevKv || ignoreValue || ignoreLease ? index.get(key, main) : undefined;
-    const previous = replaced === undefined ? undefined : this.#state.record(replaced);
-    const { createRevision, version } = index.put(key, main, sub);
+    const previous = prevKv ? this.#previous({ key, end: undefined }) : undefined;
 
     let { value, lease } = operation;
     if (ignoreValue || ignoreLease) {
-      const pair = decodeKeyValue(present(previous, 'the pair whose value or lease is kept'));
-      if (ignoreValue) value = pair.value;
-      if (ignoreLease) lease = pair.lease;
+      const replaced = present(index.get(key, main), 'the key whose value or lease is kept');
+      const kept = decodeKeyValue(this.#state.record(replaced));
+      if (ignoreValue) value = kept.value;
+      if (ignoreLease) lease = kept.lease;
     }
+    const { createRevision, version } = index.put(key, main, sub);
     const kv = encodeKeyValue({ key, createRevision, modRevision: main, version, value, lease });
     backend.putRecord(main, sub, false, kv);
     leases.attach(key, lease);
     this.#events.add({ type: 'put', key, main, sub, kv, isCreate: createRevision === main });
     this.#operations++;
-    this.#left--;
+    this.#left -= 1 + Math.floor(kv.length / BYTES_PER_KEY);
     counters.puts++;
     counters.putBytes += key.length + value.length;
-    return { kind: 'put', prevKv: prevKv ? previous : undefined, revision: main };
+    return { kind: 'put', previous, revision: main };
   }
 
   /** To be called between operations. True if the step has done enough: the caller yields, and the next one begins. */
@@ -91,26 +90,26 @@ export class WriteTxn {
   /** The same in steps. A step also ends after many operations that looked at few keys each. */
   *deleteRangeSteps({ range, prevKv }: DeleteRangeOperation): Steps<DeleteRangeResult> {
     const { counters } = this.#state;
-    const prevKvs: Bytes[] | undefined = prevKv ? [] : undefined;
+    const previous = prevKv ? this.#previous(range) : undefined;
     const before = this.#events.count;
     for (let from: Key | undefined = range.key; from !== undefined; ) {
       if (this.endsStep()) yield;
-      from = range.end === undefined ? this.#deleteOne(from, prevKvs) : this.#deleteSome(from, range.end, prevKvs);
+      from = range.end === undefined ? this.#deleteOne(from) : this.#deleteSome(from, range.end);
     }
     this.#operations++;
     counters.deletes++;
     const deleted = this.#events.count - before;
-    return { kind: 'deleteRange', deleted, prevKvs: prevKvs ?? [], revision: this.revision };
+    return { kind: 'deleteRange', deleted, previous, revision: this.revision };
   }
 
-  #deleteOne(key: Key, prevKvs: Bytes[] | undefined): undefined {
+  #deleteOne(key: Key): undefined {
     this.#left--;
     const replaced = this.#state.index.delete(key, this.#main, this.#events.count);
-    if (replaced !== undefined) this.#deleted(key, replaced, prevKvs);
+    if (replaced !== undefined) this.#deleted(key);
   }
 
   /** Deletes as many keys as the step has room for. Returns the first key that it has not looked at. */
-  #deleteSome(from: Key, end: Key, prevKvs: Bytes[] | undefined): Key | undefined {
+  #deleteSome(from: Key, end: Key): Key | undefined {
     let next: Key | undefined;
     this.#state.index.visit(from, end, (entry) => {
       if (this.#left <= 0) {
@@ -118,34 +117,38 @@ export class WriteTxn {
         return false;
       }
       this.#left--;
-      const replaced = entry.get(this.#main);
-      if (replaced === undefined) return true;
+      if (entry.get(this.#main) === undefined) return true;
       entry.tombstone(this.#main, this.#events.count);
-      this.#deleted(entry.key, replaced, prevKvs);
+      this.#deleted(entry.key);
       return true;
     });
     return next;
   }
 
   /** Does the rest of a delete that is in the index. */
-  #deleted(key: Key, replaced: KeyRevision, prevKvs: Bytes[] | undefined): void {
+  #deleted(key: Key): void {
     const { backend, leases } = this.#state;
     const main = this.#main;
     const sub = this.#events.count;
-    if (prevKvs !== undefined) {
-      const previous = this.#state.record(replaced);
-      this.#left -= Math.floor(previous.length / BYTES_PER_KEY);
-      prevKvs.push(previous);
-    }
+    this.#left -= Math.floor(key.length / BYTES_PER_KEY);
     backend.putRecord(main, sub, true, encodeTombstone(key, 0));
     leases.detach(key);
     this.#events.add({ type: 'delete', key, main, sub, kv: encodeTombstone(key, main), isCreate: false });
   }
 
-  /** Reads a range, own writes included. Throws RequestError futureRevision, compacted. */
-  rangeSteps(operation: RangeOperation): Steps<RangeResult> {
+  /** A range as it is now, own writes included. Throws RequestError futureRevision, compacted. */
+  range(operation: RangeOperation): RangeView {
     this.#operations++;
-    return rangeSteps(this.#state, operation, this.revision);
+    return this.#view(operation);
+  }
+
+  #previous(range: KeyRange): RangeView {
+    return this.#view(previousValuesOf(range));
+  }
+
+  #view(operation: RangeOperation): RangeView {
+    const { count } = this.#events;
+    return new StoredRange(this.#state, operation, this.revision, count > 0 ? count : undefined);
   }
 
   /** Makes what was written visible, if anything was. Returns the events in order. */
@@ -159,16 +162,5 @@ export class WriteTxn {
     if (this.#events.count > 1) state.operationCounts.set(this.#main, this.#events.count);
     state.putMark();
     return this.#events.events;
-  }
-}
-
-/** A range read in steps. Throws RequestError futureRevision, compacted. */
-export function* rangeSteps(state: StoreState, operation: RangeOperation, newest: number): Steps<RangeResult> {
-  const reading = new RangeReading(state, operation, newest);
-  try {
-    while (!reading.step(KEYS_PER_STEP)) yield;
-    return reading.result();
-  } finally {
-    reading.close();
   }
 }

@@ -14,7 +14,9 @@ export { type MemberReports, type Reported, reportOf } from './membership/member
 export type { PeerEndpoint } from './membership/peer-endpoint.ts';
 export { Node } from './node.ts';
 export type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
+export type { Reads } from './read/reader.ts';
 export { Reader } from './read/reader.ts';
+export { ResponseBudget } from './read/response-budget.ts';
 export { restoreSnapshot } from './snapshot/directory-from-snapshot.ts';
 export { type SavedSnapshot, saveForEtcd } from './snapshot/etcd-export.ts';
 export { EtcdImport, NoEtcdSnapshotError } from './snapshot/etcd-import.ts';

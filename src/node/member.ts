@@ -13,9 +13,10 @@ import type {
   MachineRequest,
   MachineResult,
 } from '../machine/index.ts';
-import type { RangeOperation, RangeResult, TxnOperation, TxnResult } from '../mvcc/index.ts';
+import type { RangeOperation, RangeResult } from '../mvcc/index.ts';
 import type { AuthTracker } from './auth/auth-tracker.ts';
 import type { DiskStatus } from './quota/disk-space.ts';
+import type { Reads } from './read/reader.ts';
 import type { SavedSnapshot } from './snapshot/etcd-export.ts';
 
 export type { LeaseTime } from '../codec/index.ts';
@@ -34,6 +35,8 @@ export interface Proposal {
   readonly asked?: MachineRequest;
   /** The waiting caller. If it has given up before the request is in a log, the request is dropped. */
   readonly caller?: { readonly cancelled: boolean } | undefined;
+  /** Gets the outcome before any later entry is compacted, so that it can retain the views of the result. */
+  readonly applied?: ((outcome: Outcome) => void) | undefined;
 }
 
 /** The result of applying an entry. */
@@ -108,7 +111,8 @@ export interface LeaseAccess {
   /** Renews each lease. Resolves to the TTLs, 0 for a lease that does not exist. */
   renew(ids: readonly bigint[]): Promise<readonly number[]>;
   timeOf(id: bigint): Promise<LeaseTime>;
-  list(): Promise<readonly bigint[]>;
+  /** The ids of all leases, as a view: each loop over it sees those of its time. */
+  list(): Promise<Iterable<bigint>>;
   /** The keys attached to a lease, as this member has applied them. */
   keysOf(id: bigint): KeysInOrder;
   /** All leases, as this member has applied them. */
@@ -127,13 +131,10 @@ export interface StoreReader {
   readonly isLearner: boolean;
   /** Resolves when the store holds everything that had been acknowledged before the call. */
   readIndex(): Promise<void>;
-  /**
-   * Reads the store synchronously if that is quick, otherwise in slices. For a linearizable read, call readIndex first.
-   * Throws or rejects.
-   */
-  range(operation: RangeOperation): RangeResult | Promise<RangeResult>;
-  /** A transaction that only reads. */
-  readTxn(operation: TxnOperation): Promise<TxnResult>;
+  /** Reads a range with a small limit into memory. For a linearizable read, call readIndex first. */
+  range(operation: RangeOperation): Promise<RangeResult>;
+  /** For the reads of clients, whose results may have any size. */
+  readonly reads: Reads;
   hashKv(revision: number): Promise<HashAt>;
   status(): MemberStatus;
   /** Returns the space that compactions have freed to the file system. Reads and writes continue meanwhile. */

@@ -10,7 +10,7 @@
 import type { AuthStore } from '../auth/index.ts';
 import { type Bytes, RequestError, SeededPrng } from '../base/index.ts';
 import type { MachineRequest } from '../machine/index.ts';
-import type { RangeOperation, RangeResult, Store, TxnOperation, TxnResult } from '../mvcc/index.ts';
+import type { RangeOperation, RangeResult, Store } from '../mvcc/index.ts';
 import { RateLimitedLog } from '../ops/index.ts';
 import {
   EntriesLostError,
@@ -45,7 +45,7 @@ import { DiskFullTransfer } from './quota/disk-full-transfer.ts';
 import { DiskSpace, type StoredPart } from './quota/disk-space.ts';
 import { MemoryQuota } from './quota/memory-quota.ts';
 import { Quota } from './quota/quota.ts';
-import { Reader } from './read/reader.ts';
+import { Reader, type Reads } from './read/reader.ts';
 import type { SavedSnapshot } from './snapshot/etcd-export.ts';
 import { SnapshotInstall } from './snapshot/snapshot-install.ts';
 import { takeSnapshot } from './snapshot/take-snapshot.ts';
@@ -141,6 +141,7 @@ export class Node implements Member, LogOwner {
       log: this.log,
       applier: this.#applier,
       state,
+      responseBytesMax: settings.memory.responseBytesMax,
       observe: (seconds, ok) => observer.ranged(seconds, ok),
     });
     this.changes = this.#newChanges();
@@ -356,12 +357,12 @@ export class Node implements Member, LogOwner {
     return this.#reader.readIndex();
   }
 
-  range(operation: RangeOperation): RangeResult | Promise<RangeResult> {
+  range(operation: RangeOperation): Promise<RangeResult> {
     return this.#reader.range(operation);
   }
 
-  readTxn(operation: TxnOperation): Promise<TxnResult> {
-    return this.#reader.readTxn(operation);
+  get reads(): Reads {
+    return this.#reader;
   }
 
   async hashKv(revision: number): Promise<HashAt> {

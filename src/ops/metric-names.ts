@@ -41,6 +41,13 @@ export interface Live {
   /** The part of the data's memory that is in V8's heap. */
   readonly dataHeapBytes: number;
   readonly dataHeapQuotaBytes: number;
+  /** The budget of large responses. */
+  readonly responseBytes: number;
+  readonly responseQuotaBytes: number;
+  readonly responsesWaiting: number;
+  readonly responsesTooLarge: number;
+  readonly responsesTimedOut: number;
+  readonly responsesStalled: number;
   readonly currentRevision: number;
   readonly compactRevision: number;
   readonly authRevision: number;
@@ -80,6 +87,21 @@ export const LIVE: Readonly<Record<keyof Live, Reading>> = {
   dataHeapQuotaBytes: gauge(
     'watchraft_data_heap_quota_bytes',
     'What of the heap these may take before writes are refused.',
+  ),
+  responseBytes: gauge('watchraft_response_memory_bytes', 'Memory that large responses and their sorts take.'),
+  responseQuotaBytes: gauge('watchraft_response_memory_quota_bytes', 'Memory that large responses may take together.'),
+  responsesWaiting: gauge('watchraft_responses_waiting', 'Requests that wait for memory for their responses.'),
+  responsesTooLarge: counter(
+    'watchraft_responses_too_large_total',
+    'Requests rejected because the response cannot fit.',
+  ),
+  responsesTimedOut: counter(
+    'watchraft_responses_timed_out_total',
+    'Reads rejected after a minute of waiting for memory.',
+  ),
+  responsesStalled: counter(
+    'watchraft_responses_stalled_total',
+    'Large responses dropped because the client did not read.',
   ),
   currentRevision: gauge('etcd_debugging_mvcc_current_revision', 'Revision of the store.'),
   compactRevision: gauge('etcd_debugging_mvcc_compact_revision', 'Revision of the last compaction.'),

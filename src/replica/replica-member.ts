@@ -1,8 +1,8 @@
 /** The replica as the read services and the probes see it. */
 
 import type { Clock } from '../base/index.ts';
-import type { RangeOperation, RangeResult, TxnOperation, TxnResult } from '../mvcc/index.ts';
-import { type HashAt, type MemberStatus, Reader, type StoreReader } from '../node/index.ts';
+import type { RangeOperation, RangeResult } from '../mvcc/index.ts';
+import { type HashAt, type MemberStatus, Reader, type Reads, type StoreReader } from '../node/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
 import type { UpstreamPermissions } from './auth/permissions.ts';
 import type { CopiedState } from './copy/copied-state.ts';
@@ -16,6 +16,7 @@ export interface ReplicaMemberOptions {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly clock: Clock;
+  readonly responseBytesMax: number;
   readonly state: CopiedState;
   readonly watchable: WatchableStore;
   readonly revisionWaiters: RevisionWaiters;
@@ -50,6 +51,7 @@ export class ReplicaMember implements StoreReader {
       state: options.state,
       log: { readIndex },
       applier: options.revisionWaiters,
+      responseBytesMax: options.responseBytesMax,
       observe: () => undefined,
     });
   }
@@ -87,12 +89,12 @@ export class ReplicaMember implements StoreReader {
     return this.#reader.readIndex();
   }
 
-  range(operation: RangeOperation): RangeResult | Promise<RangeResult> {
+  range(operation: RangeOperation): Promise<RangeResult> {
     return this.#reader.range(operation);
   }
 
-  readTxn(operation: TxnOperation): Promise<TxnResult> {
-    return this.#reader.readTxn(operation);
+  get reads(): Reads {
+    return this.#reader;
   }
 
   hashKv(revision: number): Promise<HashAt> {

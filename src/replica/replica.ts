@@ -47,6 +47,8 @@ export interface ReplicaOptions {
   /** --data-dir */
   readonly path: string;
   readonly backend: BackendOptions;
+  /** --quota-response-bytes */
+  readonly responseBytesMax: number;
   /** The keys that are copied. */
   readonly keys: CopiedKeys;
   readonly introduction: Introduction;

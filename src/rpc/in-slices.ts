@@ -19,14 +19,3 @@ export async function inSlices<T>(
     if (i % perLook === 0 && slices.isOver) await slices.next();
   }
 }
-
-/** All items, each of which takes a while to make. The first is asked for before this returns. */
-export async function gatherInSlices<T>(clock: Clock, items: Iterable<T>): Promise<readonly T[]> {
-  const slices = new Slices(clock);
-  const all: T[] = [];
-  for (const item of items) {
-    all.push(item);
-    if (slices.isOver) await slices.next();
-  }
-  return all;
-}

@@ -2,17 +2,20 @@
  * The reads of etcdserverpb.KV, which members and replicas serve alike. A linearizable read first waits until the store
  * is up to date.
  *
- *     range      decode -> check -> readIndex -> authorize -> range -> encode
+ *     range      decode -> check -> readIndex -> authorize -> respond
  */
 
 import { type Bytes, RequestError } from '../base/index.ts';
-import { decodeRange, encodeTxnResponse } from '../codec/index.ts';
-import type { RangeOperation, RangeResult, TxnOperation } from '../mvcc/index.ts';
+import { decodeRange, encodeFrames, listsOf } from '../codec/index.ts';
+import type { RangeOperation, RangeView, TxnOperation, TxnResult } from '../mvcc/index.ts';
 import type { StoreReader } from '../node/index.ts';
 import type { CallContext, Message } from '../wire/index.ts';
 import { headerOf } from './header.ts';
-import { encodeRangeInSlices } from './range-encoding.ts';
+import { KvPlan } from './response/kv-plan.ts';
+import { respond } from './response/respond.ts';
 import { checkRange } from './validation.ts';
+
+const REMEDY = 'read it in pages with `limit`, or use RangeStream';
 
 /**
  * Throws RequestError if the caller may not make the read. Returns a check to run before data is sent: it throws if
@@ -47,19 +50,31 @@ export class KvReads {
   async txn(operation: TxnOperation, call: CallContext): Promise<Message> {
     if (!isSerializable(operation)) await this.#member.readIndex();
     const recheck = this.#authorize(call, operation);
-    const result = await this.#member.readTxn(operation);
-    recheck();
-    return encodeTxnResponse(headerOf(this.#member, result.revision), result);
+    return await this.#member.reads.txn(operation, (result) => this.#respond(call, result, recheck));
   }
 
   #readRange(operation: RangeOperation, call: CallContext): Message | Promise<Message> {
     const recheck = this.#authorize(call, operation);
-    const respond = (result: RangeResult): Message | Promise<Message> => {
+    const { reads } = this.#member;
+    const started = reads.clock.now();
+    const observe = (ok: boolean): void => reads.observe((reads.clock.now() - started) / 1000, ok);
+    const response = this.#respond(call, reads.view(operation), recheck);
+    if (response instanceof Promise) {
+      response.then(
+        () => observe(true),
+        () => observe(false),
+      );
+    } else observe(true);
+    return response;
+  }
+
+  #respond(call: CallContext, result: RangeView | TxnResult, recheck: () => void): Message | Promise<Message> {
+    const { reads } = this.#member;
+    const plan = new KvPlan(reads, listsOf(result), REMEDY, (written) => {
       recheck();
-      return encodeRangeInSlices(headerOf(this.#member, result.revision), result);
-    };
-    const result = this.#member.range(operation);
-    return result instanceof Promise ? result.then(respond) : respond(result);
+      return encodeFrames(headerOf(this.#member, result.revision), result, written);
+    });
+    return respond(reads, call, plan);
   }
 }
 

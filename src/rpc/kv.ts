@@ -11,19 +11,20 @@ import {
   decodeDeleteRange,
   decodePut,
   decodeTxn,
-  encodeDeleteRangeResponse,
-  encodeHeaderOnly,
-  encodePutResponse,
-  encodeTxnResponse,
+  encodeFrames,
+  encodeHeader,
+  listsOf,
 } from '../codec/index.ts';
 import { checkTxnRead } from '../machine/index.ts';
-import { mayWrite } from '../mvcc/index.ts';
+import { mayWrite, type OperationResult } from '../mvcc/index.ts';
 import type { Member, Outcome, Proposal } from '../node/index.ts';
 import type { CallContext, Message, Method } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerOf } from './header.ts';
 import { type AuthorizeRead, KvReads } from './kv-reads.ts';
 import { rangeStream } from './range-stream.ts';
+import { KvPlan } from './response/kv-plan.ts';
+import { respond } from './response/respond.ts';
 import { checkDeleteRange, checkPut, checkRequestBytes, checkTxn } from './validation.ts';
 
 export interface KvOptions {
@@ -74,26 +75,26 @@ class KvService {
 
   /** The hottest path. Not an async function: that would allocate some three more objects for each call. */
   put(request: Bytes, call: CallContext): Promise<Message> {
-    const asked = decodePut(request);
-    checkPut(asked);
-    return this.#propose({ kind: 'put', request, by: this.#options.callers.of(call), asked, caller: call }).then(
-      this.#putAnswer,
-    );
+    const operation = decodePut(request);
+    checkPut(operation);
+    const proposal = {
+      kind: 'put',
+      request,
+      by: this.#options.callers.of(call),
+      asked: operation,
+      caller: call,
+    } as const;
+    return operation.prevKv ? this.#write(proposal, call) : this.#propose(proposal).then(this.#headerOnly);
   }
 
-  readonly #putAnswer = (outcome: Outcome): Message => {
-    const result = resultOf(outcome);
-    if (result.kind !== 'put') throw unexpected(result);
-    return encodePutResponse(headerOf(this.#member, result.revision), result);
-  };
+  readonly #headerOnly = (outcome: Outcome): Message =>
+    encodeHeader(headerOf(this.#member, resultOf(outcome).revision));
 
   async deleteRange(request: Bytes, call: CallContext): Promise<Message> {
-    const asked = decodeDeleteRange(request);
-    checkDeleteRange(asked);
+    const operation = decodeDeleteRange(request);
+    checkDeleteRange(operation);
     const by = this.#options.callers.of(call);
-    const result = resultOf(await this.#propose({ kind: 'deleteRange', request, by, asked, caller: call }));
-    if (result.kind !== 'deleteRange') throw unexpected(result);
-    return encodeDeleteRangeResponse(headerOf(this.#member, result.revision), result);
+    return await this.#write({ kind: 'deleteRange', request, by, asked: operation, caller: call }, call);
   }
 
   async txn(request: Bytes, call: CallContext): Promise<Message> {
@@ -101,9 +102,7 @@ class KvService {
     checkTxn(operation, this.#options.txnOpsMax);
     if (!mayWrite(operation)) return await this.#reads.txn(operation, call);
     const by = this.#options.callers.of(call);
-    const result = resultOf(await this.#propose({ kind: 'txn', request, by, asked: operation, caller: call }));
-    if (result.kind !== 'txn') throw unexpected(result);
-    return encodeTxnResponse(headerOf(this.#member, result.revision), result);
+    return await this.#write({ kind: 'txn', request, by, asked: operation, caller: call }, call);
   }
 
   async compact(request: Bytes, call: CallContext): Promise<Message> {
@@ -113,7 +112,27 @@ class KvService {
     );
     if (result.kind !== 'compaction') throw unexpected(result);
     if (operation.physical) await result.removed;
-    return encodeHeaderOnly(headerOf(this.#member, result.revision));
+    return encodeHeader(headerOf(this.#member, result.revision));
+  }
+
+  /** Proposes a write whose result may have ranges or previous values. They are read after it is applied. */
+  async #write(proposal: Proposal, call: CallContext): Promise<Message> {
+    const { reads } = this.#member;
+    let release: (() => void) | undefined;
+    const applied = (outcome: Outcome): void => {
+      const lists = outcome.ok && isKvResult(outcome.result) ? listsOf(outcome.result) : [];
+      if (lists.length > 0) release = reads.retain(lists.map(({ view }) => view));
+    };
+    try {
+      const result = resultOf(await this.#propose({ ...proposal, applied }));
+      if (!isKvResult(result)) throw unexpected(result);
+      const header = headerOf(this.#member, result.revision);
+      const plan = new KvPlan(reads, listsOf(result), undefined, (written) => encodeFrames(header, result, written));
+      // It retains the views itself if it needs more than this tick.
+      return respond(reads, call, plan);
+    } finally {
+      release?.();
+    }
   }
 
   #propose(proposal: Proposal): Promise<Outcome> {
@@ -126,6 +145,10 @@ class KvService {
 function resultOf(outcome: Outcome): Result {
   if (!outcome.ok) throw new RequestError(outcome.error);
   return outcome.result;
+}
+
+function isKvResult(result: Result): result is OperationResult {
+  return result.kind === 'put' || result.kind === 'deleteRange' || result.kind === 'txn';
 }
 
 /** A result of a kind that does not fit the request: a bug in this server. */

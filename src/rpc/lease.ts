@@ -3,21 +3,23 @@
  * other members ask it.
  */
 
-import { type Bytes, bytesOf, type Key } from '../base/index.ts';
+import { type Bytes, type Key, STEP_RECORDS, type Steps } from '../base/index.ts';
 import {
   decodeLeaseGrant,
   decodeLeaseRevoke,
   encodeHeader,
   encodeLeaseResponse,
+  joined,
+  type ListWriter,
   ProtoWriter,
   writeHeader,
 } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import type { CallContext, Message, Method } from '../wire/index.ts';
 import { headerOf } from './header.ts';
-import { gatherInSlices, inSlices } from './in-slices.ts';
 import { type KeepAliveOptions, KeepAliveStream } from './keep-alive-stream.ts';
 import { decodeMessage, int64Of } from './message.ts';
+import { respond } from './response/respond.ts';
 
 /** The other calls need what keepalives need. */
 export type LeaseOptions = KeepAliveOptions;
@@ -63,24 +65,35 @@ async function leaseTimeToLive(options: LeaseOptions, request: Bytes, call: Call
   const id = int64Of(ID);
   if (withKeys) await member.readIndex();
   const caller = callers.of(call);
+  const checkKeys = (): void => member.auth.checkKeys(caller, 'read', member.leases.keysOf(id));
   member.auth.checkUser(caller);
-  const leased = member.leases.keysOf(id);
-  if (withKeys) member.auth.checkKeys(caller, 'read', leased);
-  const revision = withKeys ? member.revision : undefined;
-  const runs = withKeys ? await gatherInSlices(clock, leased.runs()) : [];
+  if (withKeys) checkKeys();
   const { ttl, grantedTtl } = await member.leases.timeOf(id);
-  const writer = new ProtoWriter();
-  // A lease that was revoked meanwhile has no keys.
-  if (ttl >= 0) {
-    await inSlices(clock, runs, 1, (run) => {
-      for (let i = run.length - 1; i >= 0; i--) writer.bytesField(5, bytesOf(run[i] as Key));
-    });
+  const write = function* (out: ListWriter): Steps<Bytes[]> {
+    const writer = new ProtoWriter();
+    writer.numberField(4, grantedTtl);
+    writer.numberField(3, ttl);
+    writer.bigintField(2, id);
+    writeHeader(writer, headerOf(member));
+    out.gap();
+    // A lease that the leader has revoked has no keys.
+    if (withKeys && ttl >= 0) {
+      checkKeys();
+      yield* writeKeys(out, member.leases.keysOf(id).runs());
+    }
+    return [joined(writer.finish())];
+  };
+  const remedy = 'ask for the time to live without the keys';
+  return await respond({ budget: member.reads.budget, clock }, call, { write, remedy });
+}
+
+function* writeKeys(out: ListWriter, runs: Iterable<readonly Key[]>): Steps<void> {
+  let isFirst = true;
+  for (const run of runs) {
+    if (!isFirst) yield;
+    isFirst = false;
+    for (const key of run) out.add(5, Buffer.from(key, 'latin1'));
   }
-  writer.numberField(4, grantedTtl);
-  writer.numberField(3, ttl);
-  writer.bigintField(2, id);
-  writeHeader(writer, headerOf(member, revision));
-  return writer.finish();
 }
 
 /**
@@ -91,15 +104,17 @@ async function leaseLeases({ callers, clock, member }: LeaseOptions, _: Bytes, c
   const ids = await member.leases.list();
   const caller = callers.of(call);
   const isRoot = member.auth.allowsAll(caller.username);
-  const writer = new ProtoWriter();
-  await inSlices(clock, ids, IDS_PER_LOOK, (id) => {
-    if (!isRoot) member.auth.checkKeys(caller, 'read', member.leases.keysOf(id));
-    const end = writer.length;
-    writer.bigintField(1, id);
-    writer.messageField(2, end);
-  });
-  writeHeader(writer, headerOf(member));
-  return writer.finish();
+  const write = function* (out: ListWriter): Steps<Bytes[]> {
+    out.gap();
+    let count = 0;
+    for (const id of ids) {
+      if (!isRoot) member.auth.checkKeys(caller, 'read', member.leases.keysOf(id));
+      const lease = new ProtoWriter();
+      lease.bigintField(1, id);
+      out.add(2, joined(lease.finish()));
+      if (++count % STEP_RECORDS === 0) yield;
+    }
+    return [joined(encodeHeader(headerOf(member)))];
+  };
+  return await respond({ budget: member.reads.budget, clock }, call, { write, remedy: 'raise that limit' });
 }
-
-const IDS_PER_LOOK = 1024;

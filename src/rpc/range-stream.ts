@@ -1,33 +1,39 @@
 /**
  * KV.RangeStream: a range in chunks, so that neither side holds all of it. All chunks are read at the revision of the
- * first one. No snapshot is held open, so a compaction may end the stream with `compacted`.
+ * first one. That revision is not pinned between chunks, so a compaction may end the stream with `compacted`.
  *
- *     10 pairs, 20, 40, ... as long as a chunk stays small; half as many once one is large
+ *     10 KeyValues, 20, 40, ... up to 5000; a chunk also ends when it has --max-request-bytes
  *
  * Only the last message has a header, `more` and `count`.
  */
 
-import { type Bytes, type Failpoints, type Key, RequestError } from '../base/index.ts';
-import { decodeRange, encodeRangeStreamResponse } from '../codec/index.ts';
-import { decodeKeyValue, type RangeOperation, type RangeResult } from '../mvcc/index.ts';
-import type { StoreReader } from '../node/index.ts';
-import { type ServerStreamHandler, Writable } from '../wire/index.ts';
+import { type Bytes, type Failpoints, present, RequestError } from '../base/index.ts';
+import { decodeRange, encodeRangeStreamFrames, ListWriter, listsOf, type WrittenList } from '../codec/index.ts';
+import type { RangeOperation } from '../mvcc/index.ts';
+import { Slices } from '../scheduler/index.ts';
+import { type CallContext, type Message, type ServerStreamHandler, Writable } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import type { KvReadOptions } from './kv-reads.ts';
+import { KvPlan } from './response/kv-plan.ts';
+import { Reservation } from './response/reservation.ts';
+import { respond, sortBytesMaxOf } from './response/respond.ts';
 import { checkRange } from './validation.ts';
 
-const FIRST_CHUNK_PAIRS = 10;
-/** Limits the time for a chunk of small pairs. */
-const CHUNK_PAIRS_MAX = 5000;
+const FIRST_CHUNK_ROWS = 10;
+const CHUNK_ROWS_MAX = 5000;
+/** The chunks of a sorted range do not draw on the budget, so they are small. */
+const SORTED_CHUNK_BYTES_MAX = 128 * 1024;
+/** RangeResponse.kvs */
+const KVS = 2;
 
 export interface RangeStreamOptions extends KvReadOptions {
-  /** The size of a chunk. It may be exceeded by a pair, and by more while the pairs' sizes are unknown. */
+  /** The size of a chunk. Its last KeyValue may exceed it. */
   readonly requestBytesMax: number;
   readonly failpoints?: Failpoints | undefined;
 }
 
 export function rangeStream(options: RangeStreamOptions): ServerStreamHandler {
-  const { authorize, failpoints, member, requestBytesMax } = options;
+  const { authorize, failpoints, member } = options;
   return async (request, stream, call) => {
     const operation = decodeRange(request);
     checkRange(operation);
@@ -35,12 +41,10 @@ export function rangeStream(options: RangeStreamOptions): ServerStreamHandler {
     if (!operation.serializable) await member.readIndex();
     const recheck = authorize(call, operation);
     const writable = new Writable(stream, call);
-    const chunks = (operation.sortTarget === 'key' ? chunksOf : sortedChunksOf)(member, operation, requestBytesMax);
-    for await (const { result, isLast, revision } of chunks) {
+    for await (const chunk of (operation.sortTarget === 'key' ? chunksOf : sortedChunksOf)(options, operation, call)) {
       recheck();
       await failpoints?.reach('beforeRangeStreamChunk');
-      const sent = writable.write(encodeRangeStreamResponse(isLast ? headerOf(member, revision) : undefined, result));
-      if (!(await sent)) return;
+      if (!(await writable.write(chunk))) return;
     }
     stream.end();
   };
@@ -57,67 +61,83 @@ function rejectUnsupported(operation: RangeOperation): void {
   if (isFiltered) throw new RequestError('rangeStreamFiltered');
 }
 
-interface Chunk {
-  readonly result: RangeResult;
-  readonly isLast: boolean;
-  /** For the header: the store's revision when the first chunk was read. */
-  readonly revision: number;
-}
-
-async function* chunksOf(member: StoreReader, operation: RangeOperation, bytesWanted: number): AsyncGenerator<Chunk> {
-  let pairs = FIRST_CHUNK_PAIRS;
-  let left = operation.limit === 0 ? Number.POSITIVE_INFINITY : operation.limit;
-  let next: RangeOperation = operation;
-  let first: RangeResult | undefined;
-  for (;;) {
-    const result = await member.range({ ...next, limit: operation.countOnly ? 0 : Math.min(pairs, left) });
-    first ??= result;
-    left -= result.kvs.length;
-    const isLast = !result.more || left <= 0;
-    yield { result: isLast ? { ...result, count: first.count } : result, isLast, revision: first.revision };
-    const last = result.kvs.at(-1);
-    if (isLast || last === undefined) return;
-    next = {
-      ...operation,
-      range: { ...operation.range, key: after(last) },
-      revision: operation.revision > 0 ? operation.revision : first.revision,
-    };
-    pairs = nextPairs(pairs, bytesOf(result), bytesWanted);
-  }
-}
-
-/** Reads the whole range before the first chunk: the order is another than that of the keys. */
-async function* sortedChunksOf(
-  member: StoreReader,
+async function* chunksOf(
+  { member, requestBytesMax }: RangeStreamOptions,
   operation: RangeOperation,
-  bytesWanted: number,
-): AsyncGenerator<Chunk> {
-  const whole = await member.range(operation);
-  let from = 0;
-  let pairs = FIRST_CHUNK_PAIRS;
-  for (;;) {
-    const result = { ...whole, kvs: whole.kvs.slice(from, from + pairs) };
-    from += pairs;
-    const isLast = from >= whole.kvs.length;
-    yield { result, isLast, revision: whole.revision };
-    if (isLast) return;
-    pairs = nextPairs(pairs, bytesOf(result), bytesWanted);
+  call: CallContext,
+): AsyncGenerator<Message> {
+  const { reads } = member;
+  const slices = new Slices(reads.clock);
+  let left = operation.limit === 0 ? Number.POSITIVE_INFINITY : operation.limit;
+  let first: { readonly revision: number; readonly count: number } | undefined;
+  let rest: RangeOperation | undefined = operation;
+  for (let rows = FIRST_CHUNK_ROWS; rest !== undefined; rows = Math.min(2 * rows, CHUNK_ROWS_MAX)) {
+    const view = reads.view({ ...rest, limit: Math.min(rows, left), bytesMax: requestBytesMax });
+    let written: WrittenList | undefined;
+    const isLast = (list: WrittenList): boolean => !list.more || list.rows >= left;
+    const plan = new KvPlan(reads, listsOf(view), undefined, ([list]) => {
+      written = present(list, 'the list of a range');
+      first ??= { revision: view.revision, count: written.count };
+      const header = isLast(written) ? headerOf(member, first.revision) : undefined;
+      return encodeRangeStreamFrames(header, { ...written, count: first.count });
+    });
+    const chunk = await respond(reads, call, plan);
+    const list = present(written, 'the list of a chunk');
+    const revision: number = operation.revision > 0 ? operation.revision : present(first, 'a first chunk').revision;
+    const key = isLast(list) ? undefined : list.next;
+    rest =
+      key === undefined ? undefined : { ...operation, range: { ...operation.range, key }, revision, uncounted: true };
+    left -= list.rows;
+    yield chunk;
+    await slices.next();
   }
 }
 
-/** The smallest key after the pair's. */
-function after(pair: Bytes): Key {
-  return `${decodeKeyValue(pair).key}\0`;
+/** A sort cannot be continued from a key. So all chunks come from one read, whose revision stays pinned. */
+async function* sortedChunksOf(
+  { member }: RangeStreamOptions,
+  operation: RangeOperation,
+  call: CallContext,
+): AsyncGenerator<Message> {
+  const { reads } = member;
+  const view = reads.view(operation);
+  const sortBytesMax = sortBytesMaxOf(reads.budget);
+  const reservation = new Reservation(reads.budget, reads.clock, call);
+  reservation.onClose(reads.retain([view]));
+  try {
+    await reservation.waitFor(view.sortBytes(sortBytesMax));
+    const slices = new Slices(reads.clock);
+    let out = newChunk();
+    const steps = view.read((kv) => out.add(KVS, kv), sortBytesMax);
+    for (;;) {
+      reservation.check();
+      reservation.progressed();
+      const step = steps.next();
+      if (step.done === true) {
+        reservation.close();
+        const list = { ...step.value, bytes: out.bytes };
+        yield finished(out, encodeRangeStreamFrames(headerOf(member, view.revision), list));
+        return;
+      }
+      if (out.bytes >= SORTED_CHUNK_BYTES_MAX) {
+        yield finished(out, encodeRangeStreamFrames(undefined, { bytes: out.bytes, rows: 0, count: 0, more: true }));
+        out = newChunk();
+      }
+      await slices.next();
+    }
+  } finally {
+    reservation.close();
+  }
 }
 
-function bytesOf(result: RangeResult): number {
-  let bytes = 0;
-  for (const kv of result.kvs) bytes += kv.length;
-  return bytes;
+function newChunk(): ListWriter {
+  const out = new ListWriter();
+  out.gap();
+  return out;
 }
 
-function nextPairs(pairs: number, bytes: number, bytesWanted: number): number {
-  if (bytes > bytesWanted) return Math.max(Math.floor(pairs / 2), 1);
-  if (bytes < bytesWanted / 2) return Math.min(pairs * 2, CHUNK_PAIRS_MAX);
-  return pairs;
+function finished(out: ListWriter, frames: readonly Bytes[]): Message {
+  out.gap();
+  out.end();
+  return out.take(frames);
 }

@@ -223,7 +223,7 @@ async function hasLog(walDirectory: string): Promise<boolean> {
 function nodeSettings(config: ServerConfig): NodeSettings {
   return {
     quotaBytes: quotaBytesOf(config),
-    memory: memoryLimitsOf(config.memoryQuotaBytes),
+    memory: memoryLimitsOf(config),
     // The longest time that etcd's clients expect: five seconds and two elections.
     proposalTimeoutMs: 5000 + 2 * config.electionMs,
     checkpointEntries: config.snapshotEntries,
@@ -267,6 +267,7 @@ function dataOptions(options: DataOptions): DataDirectoryOptions {
     }),
     backend: {
       ...metrics.backendObserver,
+      cacheBytes: memoryLimitsOf(config).cacheBytes,
       onFailure: (error) => hears.storeFailed(error),
       onSpaceChange: (isFull) => hears.spaceChanged('store', isFull),
       clock,

@@ -15,6 +15,7 @@ import {
 } from '../replica/index.ts';
 import { callsAsMethods, ServingState } from '../rpc/index.ts';
 import { LevelDatabases, NodeDisk } from '../storage/index.ts';
+import { memoryLimitsOf } from './memory-limits.ts';
 import { type MemberMetrics, memberMetrics } from './metrics/member-metrics.ts';
 import { serveMonitoring } from './metrics/monitoring.ts';
 import { metricsSource, replicaMetrics } from './metrics/replica-metrics.ts';
@@ -64,6 +65,7 @@ async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boole
   try {
     tls = await memberTls({ config: server, clock, logger });
     upstream = openUpstream({ config, clock, logger, logThrottle, fatal });
+    const { cacheBytes, responseBytesMax } = memoryLimitsOf(server);
     const starting = Replica.start({
       upstream,
       clock,
@@ -72,7 +74,8 @@ async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boole
       disk: new NodeDisk(),
       tables: new LevelDatabases(),
       path: server.dataDirectory,
-      backend: { ...metrics.backendObserver, clock, onFailure: fatal },
+      backend: { ...metrics.backendObserver, cacheBytes, clock, onFailure: fatal },
+      responseBytesMax,
       keys: new CopiedKeys(config.prefixes),
       introduction: config.introduction,
       memberId,

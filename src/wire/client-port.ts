@@ -22,6 +22,8 @@ export interface ClientPortOptions {
   /** The limit for each address, see PortMuxOptions. */
   readonly connectionsMax?: number | undefined;
   readonly onRejected?: OnRejected;
+  /** What the port may buffer for all clients together, see HeldBytes. */
+  readonly heldBytesMax?: number;
 }
 
 /** What one address of the port takes. */
@@ -55,7 +57,7 @@ export class ClientPort {
 
   /** Makes a port that does not listen yet. */
   static async make(options: ClientPortOptions): Promise<ClientPort> {
-    const held = new HeldBytes();
+    const held = new HeldBytes(options.heldBytesMax);
     const http = new HttpServer({ held, ...options.http });
     const answer: ServeHttp = (method, url) => http.serveHttp2(method, url);
     const answers = options.servesHttp2 === false ? {} : { http: answer };

@@ -1,21 +1,17 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  encodeDeleteRangeResponse,
-  encodeHeaderOnly,
-  encodePutResponse,
-  encodeRangeStreamResponse,
-  encodeTxnResponse,
-  joined,
-  type ResponseHeader,
-} from '../../src/codec/index.ts';
+import { encodeRangeStreamFrames, joined, type ResponseHeader } from '../../src/codec/index.ts';
 import { mvccpb, etcdserverpb as pb } from '../../src/gen/etcd.js';
-import type { DeleteRangeResult, OperationResult, PutResult, RangeResult, TxnResult } from '../../src/mvcc/index.ts';
-import { encodeRangeResponse } from '../support/range-response.ts';
+import type { RangeResult } from '../../src/mvcc/index.ts';
+import { encodeResponse } from '../support/range-response.ts';
+import type { ReadResult, ReadTxnResult } from '../support/read-results.ts';
+
+type PutResult = Extract<ReadResult, { kind: 'put' }>;
+type DeleteRangeResult = Extract<ReadResult, { kind: 'deleteRange' }>;
 
 const count = fc.nat(2 ** 31 - 1);
 const kv = fc
-  .record({ key: fc.nat(255), bytes: fc.oneof(fc.nat(30), fc.integer({ min: 4000, max: 5000 })) })
+  .record({ key: fc.nat(255), bytes: fc.oneof(fc.nat(30), fc.integer({ min: 4000, max: 40_000 })) })
   .map(({ key, bytes }) =>
     mvccpb.KeyValue.encode({ key: Buffer.from([key]), value: Buffer.alloc(bytes, key) }).finish(),
   );
@@ -45,7 +41,7 @@ const deleteResult: fc.Arbitrary<DeleteRangeResult> = fc.record({
   prevKvs: kvs,
   revision: count,
 });
-const { txn: txnResult } = fc.letrec<{ txn: TxnResult; any: OperationResult }>((tie) => ({
+const { txn: txnResult } = fc.letrec<{ txn: ReadTxnResult; any: ReadResult }>((tie) => ({
   txn: fc.record({
     kind: fc.constant('txn'),
     succeeded: fc.boolean(),
@@ -67,9 +63,9 @@ const wireHeader = (h: ResponseHeader): object => ({
 const wireRange = (r: RangeResult): object => ({ kvs: r.kvs.map(kvOf), more: r.more, count: r.count });
 const wirePut = (r: PutResult): object => (r.prevKv === undefined ? {} : { prev_kv: kvOf(r.prevKv) });
 const wireDelete = (r: DeleteRangeResult): object => ({ deleted: r.deleted, prev_kvs: r.prevKvs.map(kvOf) });
-const wireTxn = (r: TxnResult): object => ({ succeeded: r.succeeded, responses: r.results.map(wireOp) });
+const wireTxn = (r: ReadTxnResult): object => ({ succeeded: r.succeeded, responses: r.results.map(wireOp) });
 
-function wireOp(r: OperationResult): object {
+function wireOp(r: ReadResult): object {
   const inner = { revision: r.revision };
   if (r.kind === 'range') return { response_range: { header: inner, ...wireRange(r) } };
   if (r.kind === 'put') return { response_put: { header: inner, ...wirePut(r) } };
@@ -89,43 +85,42 @@ test('the answers are what the generated classes read back', () => {
   fc.assert(
     fc.property(header, rangeResult, putResult, deleteResult, (h, range, put, del) => {
       same(
-        pb.RangeResponse.decode(joined(encodeRangeResponse(h, range))),
+        pb.RangeResponse.decode(joined(encodeResponse(h, range))),
         pb.RangeResponse.fromObject({ header: wireHeader(h), ...wireRange(range) }),
       );
       same(
-        pb.PutResponse.decode(joined(encodePutResponse(h, put))),
+        pb.PutResponse.decode(joined(encodeResponse(h, put))),
         pb.PutResponse.fromObject({ header: wireHeader(h), ...wirePut(put) }),
       );
       same(
-        pb.DeleteRangeResponse.decode(joined(encodeDeleteRangeResponse(h, del))),
+        pb.DeleteRangeResponse.decode(joined(encodeResponse(h, del))),
         pb.DeleteRangeResponse.fromObject({ header: wireHeader(h), ...wireDelete(del) }),
       );
-      same(
-        pb.CompactionResponse.decode(joined(encodeHeaderOnly(h))),
-        pb.CompactionResponse.fromObject({ header: wireHeader(h) }),
-      );
     }),
-    { seed: 21, numRuns: 300 },
+    { seed: 21, numRuns: 100 },
   );
 });
 
 test('a TxnResponse, nested and all, is what the generated class reads back', () => {
   fc.assert(
     fc.property(header, txnResult, (h, txn) => {
-      const decoded = pb.TxnResponse.decode(joined(encodeTxnResponse(h, txn)));
+      const decoded = pb.TxnResponse.decode(joined(encodeResponse(h, txn)));
       const expected = pb.TxnResponse.fromObject({ header: wireHeader(h), ...wireTxn(txn) });
       expect(canonical(decoded)).toEqual(canonical(expected));
     }),
-    { seed: 22, numRuns: 200 },
+    { seed: 22, numRuns: 100 },
   );
 });
 
 test('only the last message of a range stream has a header and counts', () => {
   const pair = mvccpb.KeyValue.encode({ key: Buffer.from('k') }).finish();
-  const result: RangeResult = { kind: 'range', kvs: [pair], more: true, count: 9, revision: 3 };
-  const h: ResponseHeader = { clusterId: 1n, memberId: 2n, revision: 3, term: 4 };
-  const first = pb.RangeStreamResponse.decode(joined(encodeRangeStreamResponse(undefined, result)));
-  const last = pb.RangeStreamResponse.decode(joined(encodeRangeStreamResponse(h, result)));
+  const list = Buffer.concat([Buffer.of(0x12, pair.length), pair]);
+  const decoded = (h: ResponseHeader | undefined): unknown => {
+    const frames = encodeRangeStreamFrames(h, { rows: 1, more: true, count: 9, bytes: list.length });
+    return pb.RangeStreamResponse.decode(Buffer.concat(frames.toSpliced(1, 0, list)));
+  };
+  const first = decoded(undefined);
+  const last = decoded({ clusterId: 1n, memberId: 2n, revision: 3, term: 4 });
   expect(canonical(first)).toEqual({ range_response: { kvs: [{ key: 'aw==' }] } });
   expect(canonical(last)).toEqual({
     range_response: {

@@ -116,7 +116,14 @@ test('a list of URLs is in order and has each once', () => {
 test('the table: each flag once, with a default that it takes itself, a variable and a help', () => {
   const listed = SECTIONS.flatMap(({ flags }) => flags);
   expect(new Set(listed.map(({ name }) => name)).size).toBe(listed.length);
-  const own = new Set(['console', 'quota-memory-bytes', 'strict-crl-check', 'wire']);
+  const own = new Set([
+    'backend-cache-bytes',
+    'console',
+    'quota-memory-bytes',
+    'quota-response-bytes',
+    'strict-crl-check',
+    'wire',
+  ]);
   expect(listed.filter(({ name }) => own.has(name)).length).toBe(own.size);
   // etcd 3.7 has the others.
   expect(listed.length - own.size).toBe(111);

@@ -57,6 +57,8 @@ test('the defaults are those of etcd', () => {
     catchUpEntries: 5000,
     quotaBytes: 0,
     memoryQuotaBytes: 0,
+    responseQuotaBytes: 0,
+    cacheBytes: 0,
     txnOperationsMax: 128,
     usesCertificates: false,
     requestBytesMax: 1_572_864,

@@ -21,13 +21,12 @@ import {
   encodeKeyValue,
   type KeyValue,
   type Operation,
-  type OperationResult,
   type PutOperation,
   type RangeOperation,
   type RangeResult,
   type TxnOperation,
-  type TxnResult,
 } from '../../src/mvcc/index.ts';
+import type { ReadResult, ReadTxnResult } from '../support/read-results.ts';
 
 interface Change {
   readonly main: number;
@@ -93,7 +92,7 @@ export class NaiveStore {
     return { ...counted, kvs: rows.map(encodeKeyValue), more };
   }
 
-  apply(operation: PutOperation | DeleteRangeOperation | TxnOperation): OperationResult {
+  apply(operation: PutOperation | DeleteRangeOperation | TxnOperation): ReadResult {
     const before = this.#changes;
     const main = this.current + 1;
     const now = (): number => (this.#changes.length > before.length ? main : this.current);
@@ -101,7 +100,7 @@ export class NaiveStore {
       this.#changes = [...this.#changes, { main, sub: this.#changes.length - before.length, key, pair }];
     };
 
-    const put = ({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutOperation): OperationResult => {
+    const put = ({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutOperation): ReadResult => {
       const [previous] = this.pairs({ key, end: undefined }, main);
       if ((ignoreValue || ignoreLease) && previous === undefined) throw new RequestError('keyNotFound');
       add(key, {
@@ -114,13 +113,13 @@ export class NaiveStore {
       });
       return { kind: 'put', prevKv: prevKv && previous ? encodeKeyValue(previous) : undefined, revision: main };
     };
-    const deleteRange = ({ range, prevKv }: DeleteRangeOperation): OperationResult => {
+    const deleteRange = ({ range, prevKv }: DeleteRangeOperation): ReadResult => {
       const gone = this.pairs(range, main);
       for (const { key } of gone) add(key, undefined);
       const prevKvs = prevKv ? gone.map(encodeKeyValue) : [];
       return { kind: 'deleteRange', deleted: gone.length, prevKvs, revision: now() };
     };
-    const carryOut = (op: Operation): OperationResult => {
+    const carryOut = (op: Operation): ReadResult => {
       if (op.kind === 'empty') throw new RequestError('keyNotFound');
       if (op.kind === 'txn') return txn(op);
       if (op.kind === 'deleteRange') return deleteRange(op);
@@ -133,7 +132,7 @@ export class NaiveStore {
       if (op.revision > this.current) throw new RequestError('futureRevision');
       return this.range(op, now());
     };
-    const txn = (op: TxnOperation): TxnResult => {
+    const txn = (op: TxnOperation): ReadTxnResult => {
       const succeeded = op.compare.every((compare) => this.holds(compare));
       const results = (succeeded ? op.success : op.failure).map(carryOut);
       return { kind: 'txn', succeeded, results, revision: now() };

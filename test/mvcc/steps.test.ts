@@ -8,9 +8,11 @@ import { bytesOf, rangeOf } from '../../src/base/index.ts';
 import {
   type AppliedOperation,
   type DeleteRangeOperation,
+  decodeKeyValue,
   finish,
   KEYS_PER_STEP,
   type RangeOperation,
+  REVISION_EVENTS_MAX,
   Store,
   type TxnOperation,
 } from '../../src/mvcc/index.ts';
@@ -18,6 +20,7 @@ import { StoreState } from '../../src/mvcc/state.ts';
 import { planSteps } from '../../src/mvcc/txn.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { rangeOperation } from '../support/range-operation.ts';
+import { readResult } from '../support/read-results.ts';
 import { RecordMap } from '../support/record-map.ts';
 
 const KEYS = 4 * KEYS_PER_STEP + 10;
@@ -46,7 +49,7 @@ class World {
     const { store } = this;
     const hash = store.hashKv(0);
     while (!hash.step(KEYS)) continue;
-    const read = finish(store.readTxnSteps(txn([range({ countOnly: true }), range({ limit: 3 })])));
+    const read = readResult(finish(store.readTxnSteps(txn([range({ countOnly: true }), range({ limit: 3 })]))));
     return { revision: store.currentRevision, all: store.range(range()), hash: hash.result(), read };
   }
 }
@@ -74,6 +77,8 @@ function txn(success: TxnOperation['success']): TxnOperation {
 function range(options: Partial<RangeOperation> = {}): RangeOperation {
   return rangeOperation('\0', '\0', options);
 }
+
+const outcomeOf = ({ result, events }: AppliedOperation): unknown => ({ result: readResult(result), events });
 
 /** Each holds for every key. */
 const ALL_HOLD: TxnOperation['compare'] = [
@@ -117,7 +122,7 @@ test.each(LONG)('%s', (_, operation) => {
     }
   }
   expect(count).toBeGreaterThanOrEqual(3);
-  expect(applied).toEqual(expected);
+  expect(outcomeOf(applied)).toEqual(outcomeOf(expected));
   expect(stepped.view()).toEqual(whole.view());
   expect(stepped.records.scan()).toEqual(whole.records.scan());
   expect(stepped.leases.keysOf(LEASE).all()).toEqual(whole.leases.keysOf(LEASE).all());
@@ -135,7 +140,7 @@ test('a compaction between the steps does not change the result', () => {
     steps.next();
     expect(jobs[1]?.step(KEYS_PER_STEP)).toBe(false);
   }
-  expect(finish(steps)).toEqual(expected);
+  expect(outcomeOf(finish(steps))).toEqual(outcomeOf(expected));
   while (jobs[1]?.step(KEYS) === false) continue;
   expect(stepped.view()).toEqual(whole.view());
   expect(stepped.records.scan()).toEqual(whole.records.scan());
@@ -145,7 +150,7 @@ test('a transaction that reads in steps reads one revision', () => {
   const { store } = new World();
   const nested = { ...txn([range({ countOnly: true })]), compare: ALL_HOLD };
   const operation = { ...txn([range(), range({ sortOrder: 'descend' }), nested]), compare: ALL_HOLD };
-  const expected = finish(store.readTxnSteps(operation));
+  const expected = readResult(finish(store.readTxnSteps(operation)));
   const steps = store.readTxnSteps(operation);
   let step = steps.next();
   store.apply(put(keyAt(KEYS - 1), 'other'));
@@ -155,8 +160,36 @@ test('a transaction that reads in steps reads one revision', () => {
     job.step(KEYS);
     step = steps.next();
   }
-  expect(step.value).toEqual(expected);
+  expect(readResult(step.value)).toEqual(expected);
   while (!job.step(KEYS)) continue;
+});
+
+test('the events of a large revision are not kept, and can be read whatever is compacted meanwhile', () => {
+  const world = new World();
+  const { store } = world;
+  for (let i = 0; i <= REVISION_EVENTS_MAX; i++) world.put(`large/${i}`, 'old');
+  expect(store.apply(del('large/', 'large0')).events).toBeUndefined();
+  const pinned = store.pin(store.currentRevision);
+  world.put('later', '');
+  const job = store.compact(store.currentRevision);
+  expect(job.step(Number.POSITIVE_INFINITY)).toBe(false);
+  const events = pinned.eventsOf(0, REVISION_EVENTS_MAX + 1);
+  expect(events.filter((event) => pinned.previousOf(event) !== undefined)).toHaveLength(REVISION_EVENTS_MAX + 1);
+  pinned.release();
+  expect(job.step(Number.POSITIVE_INFINITY)).toBe(true);
+});
+
+test('a sort that takes several passes gives the same order as one that takes one', () => {
+  const { store } = new World();
+  for (const sortTarget of ['key', 'version', 'mod', 'value'] as const) {
+    const view = store.view(range({ sortTarget, sortOrder: 'descend', limit: 700 }));
+    const [few, all] = [10_000, 10_000_000].map((sortBytesMax) => {
+      const keys: string[] = [];
+      return { keys, ...finish(view.read((kv) => void keys.push(decodeKeyValue(kv).key), sortBytesMax)) };
+    });
+    expect(all).toMatchObject({ rows: 700, more: true, count: store.keys });
+    expect(few).toEqual(all);
+  }
 });
 
 test('an operation on few keys counts as short, however large the store is', () => {

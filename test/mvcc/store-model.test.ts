@@ -8,21 +8,22 @@ import type { Arbitrary } from 'fast-check';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Bytes, RequestError } from '../../src/base/index.ts';
+import { listsOf } from '../../src/codec/index.ts';
 import type { Leases } from '../../src/lease/index.ts';
 import {
   type CompactionJob,
   type DeleteRangeOperation,
   type HashedRecords,
   type HashReading,
+  type OperationResult,
   type PutOperation,
   type RangeOperation,
-  type RangeReading,
-  type RangeResult,
   RecordsHash,
   type Store,
   type TxnOperation,
 } from '../../src/mvcc/index.ts';
 import { leasesOf } from '../support/lease-book.ts';
+import { type ReadResult, readResult } from '../support/read-results.ts';
 import { RecordMap } from '../support/record-map.ts';
 import { restoredStore } from '../support/restored-store.ts';
 import { NaiveStore } from './naive-store.ts';
@@ -69,9 +70,35 @@ function answer<T>(ask: () => T): T | string {
   }
 }
 
+/** A result whose views are pinned now, and read after more writes and compactions. */
+class LateRead {
+  readonly #result: OperationResult;
+  readonly #unpins: (() => void)[];
+  #read: ReadResult | undefined;
+
+  constructor(result: OperationResult) {
+    this.#result = result;
+    this.#unpins = listsOf(result).map(({ view }) => view.pin());
+  }
+
+  step(): boolean {
+    this.#read = readResult(this.#result);
+    this.close();
+    return true;
+  }
+
+  result(): ReadResult | undefined {
+    return this.#read;
+  }
+
+  close(): void {
+    for (const unpin of this.#unpins) unpin();
+  }
+}
+
 /** Something being read slice by slice, and what must come out of it. */
 type Underway =
-  | { readonly reading: RangeReading; readonly expected: RangeResult }
+  | { readonly reading: LateRead; readonly expected: ReadResult }
   | { readonly reading: HashReading; readonly expected: { hash: number } };
 
 class Pair {
@@ -119,14 +146,17 @@ class Pair {
     const before = this.naive.current;
     const expected = answer(() => this.naive.apply(operation));
     const applied = answer(() => this.store.apply(operation));
-    expect(typeof applied === 'string' ? applied : applied.result).toEqual(expected);
+    expect(typeof applied === 'string' ? applied : readResult(applied.result)).toEqual(expected);
+    if (typeof applied !== 'string' && typeof expected !== 'string' && this.underway.length === 0) {
+      this.underway.push({ reading: new LateRead(applied.result), expected });
+    }
     const events = typeof applied === 'string' ? [] : (applied.events ?? []);
     expect(events).toEqual(this.naive.current > before ? this.naive.eventsOf(this.naive.current) : []);
   }
 
   #read(operation: RangeOperation): void {
     const expected = answer(() => this.naive.range(operation));
-    const reading = answer(() => this.store.rangeSlices(operation));
+    const reading = answer(() => new LateRead(this.store.view(operation)));
     if (typeof expected === 'string' || typeof reading === 'string') expect(reading).toEqual(expected);
     else this.underway.push({ reading, expected });
   }

@@ -4,17 +4,18 @@ import { expect, test } from 'vitest';
 import { type Bytes, bytesOf, KEY_INFINITY, type Key, keyOf, rangeOf } from '../../src/base/index.ts';
 import {
   type Compare,
+  collectRange,
   decodeKeyValue,
   type Event,
   finish,
   type Operation,
   type RangeOperation,
-  type RangeReading,
   Store,
   StoreCorruptError,
 } from '../../src/mvcc/index.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { rangeOperation as range } from '../support/range-operation.ts';
+import { readResult } from '../support/read-results.ts';
 import { RecordMap } from '../support/record-map.ts';
 import { restoreRecord } from '../support/restored-store.ts';
 
@@ -102,7 +103,7 @@ test('every revision can be read', () => {
   ]);
 });
 
-test('a very long range, or comparison of values, lets its later records pass', () => {
+test('a range or a comparison of large values keeps all but the first out of the cache', () => {
   const passing: boolean[] = [];
   class Watched extends RecordMap {
     override getRecord(main: number, sub: number, isPassing = false): Bytes | undefined {
@@ -115,7 +116,7 @@ test('a very long range, or comparison of values, lets its later records pass', 
   for (let i = 10; i < 30; i++) store.apply({ ...put(`${i}`, megabyte), prevKv: false });
   passing.length = 0;
   expect(store.range(range('\0', '\0')).kvs).toHaveLength(20);
-  const expected = Array.from({ length: 20 }, (_, i) => i > 15);
+  const expected = Array.from({ length: 20 }, (_, i) => i > 0);
   expect(passing).toEqual(expected);
   passing.length = 0;
   const value = Uint8Array.of(0);
@@ -219,21 +220,21 @@ test('a compaction rejects reads below it at once', () => {
 
 test('a running read below a compaction delays the removal, and finds everything', () => {
   const { store, records } = historyOfNine();
-  const reading = store.rangeSlices(range('\0', '\0', { revision: 4 }));
-  expect(reading.step(1)).toBe(false);
+  const view = store.view(range('\0', '\0', { revision: 4 }));
+  const unpin = view.pin();
   const job = store.compact(8);
   expect(job.blocked).toBe(true);
   expect(job.step(100)).toBe(false);
   expect(records.size).toBe(10);
-  while (!reading.step(1));
-  expect(reading.result().kvs.map(told)).toEqual(['a=3', 'b=2']);
+  expect(finish(collectRange(view)).kvs.map(told)).toEqual(['a=3', 'b=2']);
+  unpin();
   expect(job.blocked).toBe(false);
   expect(job.step(100)).toBe(true);
 });
 
 test('an abandoned read delays nothing', () => {
   const { store } = historyOfNine();
-  const readings = [store.rangeSlices(range('\0', '\0', { revision: 3 })), store.hashKv(3)];
+  const readings = [{ close: store.view(range('\0', '\0', { revision: 3 })).pin() }, store.hashKv(3)];
   const job = store.compact(9);
   for (const reading of readings) {
     expect(job.blocked).toBe(true);
@@ -245,11 +246,9 @@ test('an abandoned read delays nothing', () => {
 
 test('a read stays at its revision', () => {
   const { store } = historyOfNine();
-  const step = (reading: RangeReading): string[] => {
-    while (!reading.step(1)) store.apply(put('a', 'later'));
-    return reading.result().kvs.map(told);
-  };
-  expect(step(store.rangeSlices(range('\0', '\0')))).toEqual(['a=3', 'a\xff=\0\xff', 'b=4']);
+  const view = store.view(range('\0', '\0'));
+  store.apply(put('a', 'later'));
+  expect(finish(collectRange(view)).kvs.map(told)).toEqual(['a=3', 'a\xff=\0\xff', 'b=4']);
 });
 
 test('compactions that come while one waits are done in one walk', () => {
@@ -386,7 +385,7 @@ test('a transaction sees its own writes, and is one revision', () => {
   expect(toldEvents(events)).toEqual(['10.0 delete b', '10.1 create b', '10.2 create e']);
   expect(toldEvents(store.eventsOf(10))).toEqual(toldEvents(events));
   if (result.kind !== 'txn') throw new Error('not a txn');
-  const ranges = result.results.filter((one) => one.kind === 'range');
+  const ranges = result.results.map(readResult).filter((one) => one.kind === 'range');
   expect(ranges.map(({ kvs, revision }) => `${revision}: ${kvs.map(told).join(' ')}`)).toEqual([
     '9: b=4',
     '10: ',
@@ -431,10 +430,9 @@ test('a large value ends a slice', () => {
   const { store } = newStore();
   for (const key of ['a', 'b', 'c']) store.apply(put(key, 'x'.repeat(700_000)));
   for (const options of [{}, { sortTarget: 'value' } as const]) {
-    const reading = store.rangeSlices(range('\0', '\0', options));
-    expect(reading.step(1000)).toBe(false);
-    while (!reading.step(1000));
-    expect(reading.result().count).toBe(3);
+    const steps = collectRange(store.view(range('\0', '\0', options)));
+    expect(steps.next().done).toBe(false);
+    expect(finish(steps).count).toBe(3);
   }
   const reading = store.hashKv(0);
   expect(reading.step(1000)).toBe(false);

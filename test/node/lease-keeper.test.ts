@@ -47,7 +47,7 @@ const renew = (member: MemoryMember, ...ids: bigint[]): Promise<readonly number[
 const ttl = async (member: MemoryMember, id: bigint): Promise<number> =>
   (await cluster.settled(member.node.leases.timeOf(id))).ttl;
 /** As this member has applied them. */
-const list = (member: MemoryMember): Promise<readonly bigint[]> => cluster.settled(member.node.leases.list());
+const list = async (member: MemoryMember): Promise<bigint[]> => [...(await cluster.settled(member.node.leases.list()))];
 
 async function codeOf(promise: Promise<unknown>): Promise<ErrorCode | undefined> {
   try {

@@ -29,7 +29,11 @@ const deleteAll: Proposal = {
 test.each([1, 3])('in a cluster of %i, one member of which has little memory', async (count) => {
   // The last one: it does not lead, and hears of writes from the others only.
   const settingsOf = (id: bigint) => ({
-    memory: { bytesMax: id === BigInt(count) ? LIMIT_BYTES : 0, heapBytesMax: Number.POSITIVE_INFINITY },
+    memory: {
+      bytesMax: id === BigInt(count) ? LIMIT_BYTES : 0,
+      heapBytesMax: Number.POSITIVE_INFINITY,
+      responseBytesMax: 2 ** 26,
+    },
   });
   const cluster = new MemoryCluster(count, { settingsOf });
   await cluster.start();
@@ -91,7 +95,7 @@ async function limited(memory: MemoryLimits) {
 }
 
 test('leases count, and take none of the heap', async () => {
-  const { cluster, node, isTaken } = await limited({ bytesMax: 150_000, heapBytesMax: 1 });
+  const { cluster, node, isTaken } = await limited({ bytesMax: 150_000, heapBytesMax: 1, responseBytesMax: 2 ** 26 });
   const grant = (id: bigint): Proposal => ({
     kind: 'leaseGrant',
     request: encodeLeaseGrant({ kind: 'leaseGrant', id, ttl: 1000 }),
@@ -109,7 +113,11 @@ test('leases count, and take none of the heap', async () => {
 });
 
 test('very long keys have their own limit, because their ends are in the heap', async () => {
-  const { cluster, node, isTaken } = await limited({ bytesMax: 10_000_000, heapBytesMax: 50_000 });
+  const { cluster, node, isTaken } = await limited({
+    bytesMax: 10_000_000,
+    heapBytesMax: 50_000,
+    responseBytesMax: 2 ** 26,
+  });
   let keys = 0;
   while (await isTaken(put(`${keys}/`.padEnd(1000, 'x')))) keys++;
   expect(keys).toBeGreaterThan(30);

@@ -7,7 +7,7 @@ import { PROPOSALS_PENDING_MAX, Proposer } from '../../src/node/propose/proposer
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const PUT: Proposal = { kind: 'put', request: Uint8Array.of(0x0a, 1, 0x6b) };
-const DONE: Outcome = { ok: true, result: { kind: 'put', prevKv: undefined, revision: 2 } };
+const DONE: Outcome = { ok: true, result: { kind: 'put', previous: undefined, revision: 2 } };
 
 /** A log that keeps what it is given and lets the test decide what becomes of it. */
 class HeldLog implements ReplicatedLog {

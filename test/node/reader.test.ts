@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
+import type { RangeResult, RangeView } from '../../src/mvcc/index.ts';
 import { Reader, type ReaderOptions } from '../../src/node/read/reader.ts';
 import { rangeOperation } from '../support/range-operation.ts';
+import { viewOf } from '../support/read-results.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
+
+const EMPTY: RangeResult = { kind: 'range', kvs: [], more: false, count: 0, revision: 1 };
 
 /** A millisecond passes from one look to the next. */
 class BusyClock extends SteppedClock {
@@ -16,10 +20,16 @@ class BusyClock extends SteppedClock {
 class SlowStore {
   readonly reads: { isDone: boolean }[] = [];
 
-  rangeSlices(): unknown {
+  view(): RangeView {
     const read = { isDone: false };
     this.reads.push(read);
-    return { step: () => read.isDone, result: () => 'read', close: () => undefined };
+    return {
+      ...viewOf(EMPTY),
+      *read() {
+        while (!read.isDone) yield;
+        return { rows: 0, count: 0, more: false };
+      },
+    };
   }
 }
 
@@ -29,12 +39,12 @@ test('reads that begin later do not hold up those who wait for the earlier ones'
   const state = { store } as unknown as ReaderOptions['state'];
   const log = { readIndex: () => Promise.resolve(0) };
   const applier = { reached: () => Promise.resolve() };
-  const reader = new Reader({ clock, log, applier, state, observe: () => undefined });
+  const reader = new Reader({ responseBytesMax: 0, clock, log, applier, state, observe: () => undefined });
   const [first, ended] = [reader.range(rangeOperation('a')), reader.ended()];
   const second = reader.range(rangeOperation('a'));
   expect(reader.open).toBe(2);
   for (const read of store.reads.slice(0, 1)) read.isDone = true;
-  expect(await first).toBe('read');
+  expect(await first).toEqual(EMPTY);
   clock.advance(100);
   await ended;
   expect(reader.open).toBe(1);

@@ -42,7 +42,7 @@ test('it is of the store that it began with, which stays open for it', async () 
     const state = { ...old };
     const never = (): Promise<never> => Promise.reject(new Error('a hash needs no other member'));
     const others = { log: { readIndex: never }, applier: { reached: never }, observe: () => undefined };
-    const reader = new Reader({ ...others, clock: new BusyClock(), state });
+    const reader = new Reader({ responseBytesMax: 0, ...others, clock: new BusyClock(), state });
     const expected = await reader.hashKv(0);
     const hash = reader.hashKv(0);
     const { open } = reader;

@@ -45,6 +45,7 @@ test('the files give the same hash, to another thread and to this one', async ()
 
     const never = (): Promise<never> => Promise.reject(new Error('a hash needs no other member'));
     const reader = new Reader({
+      responseBytesMax: 0,
       clock: new SimulatedClock(),
       log: { readIndex: never },
       applier: { reached: never },

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { type ErrorCode, RequestError, Status } from '../../src/base/index.ts';
-import { joined, ProtocolError } from '../../src/codec/index.ts';
+import { collected, joined, ProtocolError } from '../../src/codec/index.ts';
 import { grpc, mvccpb, etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { RangeOperation, RangeResult } from '../../src/mvcc/index.ts';
 import type { Outcome } from '../../src/node/index.ts';
@@ -9,6 +9,7 @@ import { METHOD_TABLE, receiveBytesMax, ServingState, services } from '../../src
 import { WatchableStore } from '../../src/watch/index.ts';
 import type { CallContext, CallStatus, Message, Methods, SendStream } from '../../src/wire/index.ts';
 import { FakeMember } from '../support/fake-member.ts';
+import { lazyResult } from '../support/read-results.ts';
 import { signal } from '../support/signal.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { testAuth } from '../support/test-auth.ts';
@@ -83,7 +84,7 @@ async function ask(
   if (method?.kind !== 'unary') throw new Error(`${name} is not unary`);
   // A handler may throw or reject: for the caller it is one.
   const answer = await (async () => method.handler(requestClass.encode(request).finish(), context))();
-  return responseClass.decode(joined(answer)).toJSON();
+  return responseClass.decode(joined(await collected(answer))).toJSON();
 }
 
 const RANGE = [pb.RangeRequest, pb.RangeResponse] as const;
@@ -117,7 +118,7 @@ test('a range fails if the read index fails', async () => {
 
 test('the header has the revision of the range', async () => {
   const it = setup();
-  it.member.ranges = async () => ({ kind: 'range', kvs: [pair('k')], more: true, count: 9, revision: 5 });
+  it.member.ranges = () => ({ kind: 'range', kvs: [pair('k')], more: true, count: 9, revision: 5 });
   expect(await ask(it, `${KV}Range`, RANGE, { key })).toEqual({
     header: { ...HEADER, revision: '5' },
     kvs: [{ key: 'aw==' }],
@@ -129,14 +130,14 @@ test('the header has the revision of the range', async () => {
 test('an answer too large for one step is the same', async () => {
   const it = setup();
   const kvs = Array.from({ length: 12_001 }, (_, i) => pair(`key ${i}`));
-  it.member.ranges = async () => ({ kind: 'range', kvs, more: false, count: kvs.length, revision: 7 });
+  it.member.ranges = () => ({ kind: 'range', kvs, more: false, count: kvs.length, revision: 7 });
   const answer = (await ask(it, `${KV}Range`, RANGE, { key })) as { kvs: { key: string }[] };
   expect(answer.kvs.map((kv) => Buffer.from(kv.key, 'base64').toString())).toEqual(kvs.map((_, i) => `key ${i}`));
 });
 
 test('a write is logged with its original bytes', async () => {
   const it = setup();
-  it.member.outcome = applied({ kind: 'put', prevKv: pair('k'), revision: 8 });
+  it.member.outcome = applied(lazyResult({ kind: 'put', prevKv: pair('k'), revision: 8 }));
   const request = { key, value: Buffer.from('v'), prev_kv: true };
   expect(await ask(it, `${KV}Put`, PUT, request)).toEqual({
     header: { ...HEADER, revision: '8' },
@@ -149,13 +150,15 @@ test('a write is logged with its original bytes', async () => {
 
 test('deletes, transactions and compactions return the result of applying them', async () => {
   const it = setup();
-  it.member.outcome = applied({ kind: 'deleteRange', deleted: 2, prevKvs: [pair('a'), pair('b')], revision: 9 });
+  it.member.outcome = applied(
+    lazyResult({ kind: 'deleteRange', deleted: 2, prevKvs: [pair('a'), pair('b')], revision: 9 }),
+  );
   expect(await ask(it, `${KV}DeleteRange`, DELETE, { key })).toEqual({
     header: { ...HEADER, revision: '9' },
     deleted: '2',
     prev_kvs: [{ key: 'YQ==' }, { key: 'Yg==' }],
   });
-  const inner = { kind: 'put' as const, prevKv: undefined, revision: 10 };
+  const inner = { kind: 'put' as const, previous: undefined, revision: 10 };
   it.member.outcome = applied({ kind: 'txn', succeeded: true, results: [inner], revision: 10 });
   expect(await ask(it, `${KV}Txn`, TXN, { success: [{ request_put: { key } }] })).toEqual({
     header: { ...HEADER, revision: '10' },
@@ -280,10 +283,11 @@ async function rangeStream(it: Setup, request: object, held = false, context = c
 function stock(it: Setup, total: number, size: number): RangeOperation[] {
   const seen: RangeOperation[] = [];
   const names = Array.from({ length: total }, (_, i) => `k${String(i).padStart(3, '0')}`);
-  it.member.ranges = async (operation): Promise<RangeResult> => {
+  it.member.ranges = (operation): RangeResult => {
     seen.push(operation);
     const found = names.filter((name) => name >= operation.range.key);
-    const taken = operation.limit === 0 ? found : found.slice(0, operation.limit);
+    const fitting = Math.ceil((operation.bytesMax ?? Number.POSITIVE_INFINITY) / size);
+    const taken = found.slice(0, Math.min(operation.limit || found.length, fitting));
     const kvs = taken.map((name) =>
       mvccpb.KeyValue.encode({ key: Buffer.from(name), value: Buffer.alloc(size) }).finish(),
     );
@@ -323,11 +327,11 @@ test.each([false, true])(
   },
 );
 
-test('chunks shrink where pairs are large, and the limit is kept', async () => {
+test('a chunk ends at its size, and the limit is kept', async () => {
   const it = setup();
   stock(it, 100, 300);
   const { messages } = await rangeStream(it, { key: Buffer.from('k'), range_end: Buffer.from('\0'), limit: 19 });
-  expect(messages.map((message) => keysIn(message).length)).toEqual([10, 5, 2, 2]);
+  expect(messages.map((message) => keysIn(message).length)).toEqual([4, 4, 4, 4, 3]);
   expect(messages.at(-1)).toMatchObject({ range_response: { more: true, count: '100' } });
 });
 
@@ -356,14 +360,14 @@ test('reading stops when the client has gone', async () => {
   expect(seen.length).toBe(1);
 });
 
-test('sorted by anything but the key, a range is read at once and goes out in chunks', async () => {
+test('sorted by anything but the key, a range is read once and goes out in chunks', async () => {
   const it = setup();
-  const seen = stock(it, 100, 1);
+  const seen = stock(it, 250, 2000);
   const { messages } = await rangeStream(it, { key: Buffer.from('k'), range_end: Buffer.from('\0'), sort_target: 2 });
   expect(seen).toMatchObject([{ limit: 0, sortTarget: 'create' }]);
-  expect(messages.map((message) => keysIn(message).length)).toEqual([10, 20, 40, 30]);
-  expect(new Set(messages.flatMap(keysIn)).size).toBe(100);
-  expect(messages.at(-1)).toMatchObject({ range_response: { header: HEADER, count: '100' } });
+  expect(messages.map((message) => keysIn(message).length)).toEqual([100, 100, 50]);
+  expect(new Set(messages.flatMap(keysIn)).size).toBe(250);
+  expect(messages.at(-1)).toMatchObject({ range_response: { header: HEADER, count: '250' } });
 });
 
 test.each([{ sort_order: 2 }, { sort_order: 1, sort_target: 1 }, { min_mod_revision: 3 }])(

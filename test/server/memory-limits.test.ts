@@ -1,21 +1,41 @@
 import { expect, test } from 'vitest';
-import { memoryLimitsOf } from '../../src/server/memory-limits.ts';
+import { type MemoryFlags, memoryLimitsOf } from '../../src/server/memory-limits.ts';
 
 const MIB = 1024 * 1024;
+const DEFAULTS: MemoryFlags = { memoryQuotaBytes: 0, responseQuotaBytes: 0, cacheBytes: 0, requestBytesMax: 1.5 * MIB };
+
+/** Data, responses, connections and cache, in MiB. */
+function limitsOf(machineMib: number, flags: Partial<MemoryFlags> = {}): number[] {
+  const limits = memoryLimitsOf({ ...DEFAULTS, ...flags }, machineMib * MIB, 1000);
+  expect(limits.heapBytesMax).toBe(500);
+  return [limits.bytesMax, limits.responseBytesMax, limits.connectionBytesMax, limits.cacheBytes].map(
+    (bytes) => bytes / MIB,
+  );
+}
 
 test.each([
-  // --quota-memory-bytes, memory, limit
-  [0, 2048 * MIB, 896 * MIB],
-  [0, 512 * MIB, 128 * MIB],
-  [0, 256 * MIB, 32 * MIB],
-  [5, 2048 * MIB, 5],
-  [-1, 2048 * MIB, 0],
-])('--quota-memory-bytes=%i with %i bytes of memory comes to %i', (quotaBytes, machineBytes, bytesMax) => {
-  expect(memoryLimitsOf(quotaBytes, machineBytes, 1000)).toEqual({ bytesMax, heapBytesMax: 500 });
+  [256, [32, 32, 32, 8]],
+  [512, [104, 64, 64, 16]],
+  [2048, [656, 256, 256, 64]],
+  [8192, [2960, 1024, 1024, 64]],
+])('%i MiB of memory are divided as docs/sizing.md says', (machineMib, expected) => {
+  expect(limitsOf(machineMib)).toEqual(expected);
+});
+
+test('what a flag adds to a cache or to responses is taken from the data', () => {
+  expect(limitsOf(2048, { cacheBytes: 164 * MIB, responseQuotaBytes: 356 * MIB })).toEqual([556, 356, 256, 164]);
+});
+
+test('the quota of the data can be set and turned off', () => {
+  expect([5 * MIB, -1].map((memoryQuotaBytes) => limitsOf(2048, { memoryQuotaBytes })[0])).toEqual([5, 0]);
+});
+
+test('the largest value fits into a response', () => {
+  expect(limitsOf(256, { requestBytesMax: 60 * MIB }).slice(1, 3)).toEqual([120, 120]);
 });
 
 test('by default the limits depend on this machine', () => {
-  const { bytesMax, heapBytesMax } = memoryLimitsOf(0);
+  const { bytesMax, heapBytesMax } = memoryLimitsOf(DEFAULTS);
   expect(bytesMax).toBeGreaterThan(0);
   expect(heapBytesMax).toBeGreaterThan(100 * MIB);
 });

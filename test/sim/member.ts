@@ -480,7 +480,7 @@ function nodeSettings({ tickMs, electionTicks, checkpointEntries }: Settings): N
   const electionMs = tickMs * electionTicks;
   return {
     quotaBytes: 0,
-    memory: { bytesMax: 0, heapBytesMax: 0 },
+    memory: { bytesMax: 0, heapBytesMax: 0, responseBytesMax: 2 ** 26 },
     proposalTimeoutMs: 1000 + 2 * electionMs,
     checkpointEntries,
     compactionBatchKeysMax: 4,

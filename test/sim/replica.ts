@@ -116,6 +116,7 @@ export class SimulatedReplica implements Server {
       onProblem: ({ endpoint, reason }) => trace.note(`${this.name}   cannot use ${endpoint}: ${reason}`),
     });
     code.replica.Replica.start({
+      responseBytesMax: 2 ** 26,
       upstream,
       clock,
       logger: this.#logger(life),

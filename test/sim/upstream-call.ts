@@ -7,7 +7,7 @@
  */
 
 import { type Bytes, below, type Prng, Status } from '../../src/base/index.ts';
-import { joined } from '../../src/codec/index.ts';
+import { collected, joined } from '../../src/codec/index.ts';
 import type { Connection, ConnectionCall } from '../../src/replica/upstream/link.ts';
 import type {
   CallContext,
@@ -263,7 +263,7 @@ class ServedCall implements CallContext, DuplexStream {
     else if (method.kind === 'unary') {
       this.#onMessage = (request) =>
         this.#guard(async () => {
-          this.write(await method.handler(request, this));
+          this.write(await collected(await method.handler(request, this)));
           this.end();
         }, failed);
     } else this.#onMessage = (request) => this.#guard(() => method.handler(request, this, this), failed);

@@ -2,7 +2,7 @@
 
 import { AuthStore } from '../../src/auth/index.ts';
 import { Leases } from '../../src/lease/index.ts';
-import type { RangeOperation, RangeResult, TxnOperation, TxnResult } from '../../src/mvcc/index.ts';
+import type { RangeOperation, RangeResult, RangeView, TxnOperation, TxnResult } from '../../src/mvcc/index.ts';
 import {
   AuthTracker,
   type ClusterMember,
@@ -13,10 +13,13 @@ import {
   type MembershipChanges,
   type Outcome,
   type Proposal,
+  type Reads,
+  ResponseBudget,
   type SavedSnapshot,
 } from '../../src/node/index.ts';
 import { keysInOrder } from './lease-book.ts';
 import { MemoryState } from './memory-state.ts';
+import { viewOf } from './read-results.ts';
 import { SteppedClock } from './stepped-clock.ts';
 
 const RANGE_RESULT: RangeResult = { kind: 'range', kvs: [], more: false, count: 0, revision: 7 };
@@ -32,7 +35,7 @@ export class FakeMember implements Member {
 
   // The outcome of a proposal. Tests replace it.
   outcome: (proposal: Proposal) => Promise<Outcome> = async () => ({ ok: false, error: 'timeout' });
-  ranges: (operation: RangeOperation) => Promise<RangeResult> = async () => RANGE_RESULT;
+  ranges: (operation: RangeOperation) => RangeResult = () => RANGE_RESULT;
   read: () => Promise<void> = async () => {};
   hashes: (revision: number) => Promise<HashAt> = async () => ({ hash: 42, compactRevision: 2, hashRevision: 7 });
   readonly #auth = new AuthStore(new MemoryState());
@@ -122,12 +125,26 @@ export class FakeMember implements Member {
     return this.read();
   }
 
-  range(operation: RangeOperation): Promise<RangeResult> {
+  async range(operation: RangeOperation): Promise<RangeResult> {
     this.asked.push('range');
     return this.ranges(operation);
   }
 
-  async readTxn(operation: TxnOperation): Promise<TxnResult> {
+  readonly reads: Reads = {
+    budget: new ResponseBudget(2 ** 26),
+    clock: new SteppedClock(),
+    observe: () => undefined,
+    retain: () => () => undefined,
+    view: (operation) => this.view(operation),
+    txn: async (operation, use) => await use(this.readTxn(operation)),
+  };
+
+  protected view(operation: RangeOperation): RangeView {
+    this.asked.push('range');
+    return viewOf(this.ranges(operation));
+  }
+
+  protected readTxn(operation: TxnOperation): TxnResult {
     this.asked.push('readTxn');
     return { kind: 'txn', succeeded: operation.compare.length === 0, results: [], revision: this.revision };
   }

@@ -2,7 +2,7 @@
 
 import { expect } from 'vitest';
 import type { Clock } from '../../src/base/index.ts';
-import { joined } from '../../src/codec/index.ts';
+import { collected, joined } from '../../src/codec/index.ts';
 import type { CallContext, Method } from '../../src/wire/index.ts';
 import { SimulatedClock } from './simulated-clock.ts';
 
@@ -31,12 +31,14 @@ export async function longAnswer(
   const method = new Map(methodsOn(clock)).get(name);
   if (method?.kind !== 'unary') throw new Error('unary');
   const metadata = new Map(token === '' ? [] : [['token', token]]);
-  const answer = Promise.resolve(method.handler(request, { metadata } as unknown as CallContext));
+  const answer = Promise.resolve(
+    method.handler(request, { metadata, onCancelled: () => undefined } as unknown as CallContext),
+  );
   for (let i = 0; i < 200; i++) {
     await new Promise(setImmediate);
     meanwhile();
     clock.advance(1);
   }
   expect(clock.slices).toBeGreaterThan(5);
-  return joined(await answer);
+  return joined(await collected(await answer));
 }

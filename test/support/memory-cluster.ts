@@ -40,7 +40,7 @@ const DEAF: DiskFailure = { storeFailed: () => undefined, spaceChanged: () => un
 
 const SETTINGS: NodeSettings = {
   quotaBytes: 0,
-  memory: { bytesMax: 0, heapBytesMax: 0 },
+  memory: { bytesMax: 0, heapBytesMax: 0, responseBytesMax: 2 ** 26 },
   proposalTimeoutMs: PROPOSAL_TIMEOUT_MS,
   checkpointEntries: 100_000,
   compactionBatchKeysMax: 1000,

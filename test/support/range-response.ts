@@ -1,9 +1,19 @@
-import { type EncodedMessage, RangeResponseEncoder, type ResponseHeader } from '../../src/codec/index.ts';
-import type { RangeResult } from '../../src/mvcc/index.ts';
+import {
+  type EncodedMessage,
+  encodeFrames,
+  ListWriter,
+  listsOf,
+  type ResponseHeader,
+  writeLists,
+} from '../../src/codec/index.ts';
+import { finish } from '../../src/mvcc/index.ts';
+import { lazyResult, type ReadResult } from './read-results.ts';
 
-/** The whole answer in one step. */
-export function encodeRangeResponse(header: ResponseHeader, result: RangeResult): EncodedMessage {
-  const encoder = new RangeResponseEncoder(header, result);
-  while (!encoder.step(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY));
-  return encoder.finish();
+/** The whole response to a KV request at once. */
+export function encodeResponse(header: ResponseHeader, read: ReadResult): EncodedMessage {
+  const result = lazyResult(read);
+  const out = new ListWriter();
+  const written = finish(writeLists(out, listsOf(result), 0));
+  out.end();
+  return out.take(encodeFrames(header, result, written));
 }

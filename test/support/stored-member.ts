@@ -8,6 +8,7 @@ import {
   finish,
   type RangeOperation,
   type RangeResult,
+  type RangeView,
   type TxnOperation,
   type TxnResult,
 } from '../../src/mvcc/index.ts';
@@ -75,7 +76,11 @@ export class StoredMember extends FakeMember {
     return this.#state.store.range(operation);
   }
 
-  override async readTxn(operation: TxnOperation): Promise<TxnResult> {
+  protected override view(operation: RangeOperation): RangeView {
+    return this.#state.store.view(operation);
+  }
+
+  protected override readTxn(operation: TxnOperation): TxnResult {
     return finish(this.#state.store.readTxnSteps(operation));
   }
 

@@ -58,6 +58,19 @@ const MEMBER: readonly Flag[] = [
       'Memory of keys at which writes are rejected; 0: what fits, -1: no limit.',
     ),
   ),
+  writtenAs(
+    'bytes',
+    used(
+      'quota-response-bytes',
+      'unsigned',
+      '0',
+      'Memory for the large responses of all clients; 0: an eighth of all.',
+    ),
+  ),
+  writtenAs(
+    'bytes',
+    used('backend-cache-bytes', 'unsigned', '0', 'Memory for cached values; 0: a 32nd of all, up to 64 MiB.'),
+  ),
   idle('backend-bbolt-freelist-type', 'string', 'map', 'Free list of the store.', 'the store has none'),
   idle(
     'backend-batch-interval',

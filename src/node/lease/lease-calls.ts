@@ -19,14 +19,12 @@ import {
 import { LEASE_TTL_SECONDS_MAX, type Leases, NO_LEASE } from '../../lease/index.ts';
 import type { LeaseGrantResult } from '../../machine/index.ts';
 import type { PeerTransport } from '../../peer/index.ts';
+import { pause } from '../../scheduler/index.ts';
 import type { ReplicatedLog } from '../log/log.ts';
 import type { LeaseAccess, Outcome, Proposal } from '../member.ts';
 import type { Reader } from '../read/reader.ts';
-import { pause, Slices } from '../turn.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 
-/** Leases that are listed between two looks at the clock. */
-const LISTED_PER_LOOK = 1024;
 /** Pause before the leader is asked again, if there was none or it did not answer. */
 const RETRY_MS = 50;
 
@@ -89,16 +87,14 @@ export class LeaseCalls implements LeaseAccess {
    * The ids of all leases. While there is no leader, they are those that this member knows of, as in etcd: `etcdctl
    * lease list` would ask for ever. Rejects as reading does.
    */
-  async list(): Promise<readonly bigint[]> {
-    const { clock, leases, reader } = this.#options;
+  async list(): Promise<Iterable<bigint>> {
+    const { leases, reader } = this.#options;
     if (await this.#hasLeader()) await reader.readIndex();
-    const slices = new Slices(clock);
-    const ids: bigint[] = [];
-    for (const { id } of leases().all()) {
-      ids.push(id);
-      if (ids.length % LISTED_PER_LOOK === 0 && slices.isOver) await slices.next();
-    }
-    return ids;
+    return {
+      *[Symbol.iterator]() {
+        for (const { id } of leases().all()) yield id;
+      },
+    };
   }
 
   /**

@@ -37,6 +37,7 @@ interface PendingParts {
    */
   readonly own?: Asked & { readonly data: Bytes };
   readonly caller?: Proposal['caller'];
+  readonly applied?: Proposal['applied'];
 }
 
 /** A pending proposal. The log gets this object itself, which saves an allocation for each write. */
@@ -97,7 +98,8 @@ export class Proposer {
    * Resolves to the outcome. Rejects with a RequestError, which is definite if the request is in no log and never will
    * be. Throws ProtocolError if the request cannot be decoded: it must not get into the log.
    */
-  propose({ kind, request, by = NOBODY, asked = machineRequest(kind, request), caller }: Proposal): Promise<Outcome> {
+  propose(proposal: Proposal): Promise<Outcome> {
+    const { kind, request, by = NOBODY, asked = machineRequest(kind, request), caller, applied } = proposal;
     const rejection = this.#currentRejection(kind);
     if (rejection !== undefined) return Promise.reject(new RequestError(rejection));
     const number = this.#proposed++;
@@ -105,7 +107,7 @@ export class Proposer {
     const data = encodeInternalRequest({ id, kind, request, by });
     return new Promise((resolve, reject) => {
       const own = { id, by, asked, data };
-      this.#log.propose(data, this.#add(number, { deadline: this.#deadline(), resolve, reject, own, caller }));
+      this.#log.propose(data, this.#add(number, { deadline: this.#deadline(), resolve, reject, own, caller, applied }));
     });
   }
 
@@ -142,7 +144,9 @@ export class Proposer {
 
   /** The proposal's entry was applied. Does nothing for an id of an earlier run, or of a proposal that was given up. */
   settle(id: number, outcome: Outcome): void {
-    this.#pending.delete(id - this.#firstId)?.parts.resolve(outcome);
+    const parts = this.#pending.delete(id - this.#firstId)?.parts;
+    parts?.applied?.(outcome);
+    parts?.resolve(outcome);
   }
 
   /** The proposal has failed, or its outcome is unknown. Does nothing if it is settled. */

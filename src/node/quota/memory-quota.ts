@@ -22,6 +22,8 @@ export interface MemoryLimits {
   readonly bytesMax: number;
   /** For the part of it that is in V8's heap: what keys have beyond 256 bytes. */
   readonly heapBytesMax: number;
+  /** For the large responses of all clients together (read/response-budget.ts). */
+  readonly responseBytesMax: number;
 }
 
 export interface MemoryQuotaOptions extends NoSpaceAlarmOptions {

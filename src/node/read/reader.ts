@@ -4,20 +4,32 @@
  */
 
 import { type Clock, RequestError } from '../../base/index.ts';
-import type { RangeOperation, RangeReading, RangeResult, TxnOperation, TxnResult } from '../../mvcc/index.ts';
+import {
+  collectRange,
+  type RangeOperation,
+  type RangeResult,
+  type RangeView,
+  type Steps,
+  type TxnOperation,
+  type TxnResult,
+} from '../../mvcc/index.ts';
+import { pause, Slices } from '../../scheduler/index.ts';
 import type { AppliedState } from '../apply/applied-state.ts';
 import type { Applier } from '../apply/applier.ts';
 import type { ReplicatedLog } from '../log/log.ts';
 import { StoreHash } from '../maintenance/store-hash.ts';
 import type { HashAt } from '../member.ts';
-import { nextTick, pause, SLICE_MS, Slices } from '../turn.ts';
+import { ResponseBudget } from './response-budget.ts';
 
-/** Rows read between two looks at the clock. */
-const STEP_ROWS = 128;
 /** Pause between two looks whether reads have ended. */
 const LOOK_MS = 20;
 
+/** What the KV service needs to read a store and to build responses. */
+export type Reads = Pick<Reader, 'budget' | 'clock' | 'observe' | 'retain' | 'txn' | 'view'>;
+
 export interface ReaderOptions {
+  /** --quota-response-bytes */
+  readonly responseBytesMax: number;
   readonly clock: Clock;
   readonly log: Pick<ReplicatedLog, 'readIndex'>;
   readonly applier: Pick<Applier, 'reached'>;
@@ -27,11 +39,13 @@ export interface ReaderOptions {
 }
 
 export class Reader {
-  readonly #clock: Clock;
+  readonly budget: ResponseBudget;
+  readonly clock: Clock;
   readonly #log: ReaderOptions['log'];
   readonly #applier: ReaderOptions['applier'];
   readonly #state: ReaderOptions['state'];
-  readonly #observe: ReaderOptions['observe'];
+  /** To be called for each range of a client, with its latency. */
+  readonly observe: ReaderOptions['observe'];
   /** The question that this turn's reads share, until it is asked. */
   #round: Promise<void> | undefined;
   readonly #stopping = new AbortController();
@@ -40,11 +54,12 @@ export class Reader {
   readonly #open = new Set<object>();
 
   constructor(options: ReaderOptions) {
-    this.#clock = options.clock;
+    this.clock = options.clock;
+    this.budget = new ResponseBudget(options.responseBytesMax);
     this.#log = options.log;
     this.#applier = options.applier;
     this.#state = options.state;
-    this.#observe = options.observe;
+    this.observe = options.observe;
     this.#hash = new StoreHash(options.clock, options.state, this.#stopping.signal);
   }
 
@@ -56,7 +71,7 @@ export class Reader {
   /** Resolves when all that are being read now have ended. Others may have begun. */
   async ended(): Promise<void> {
     const reads = [...this.#open];
-    while (reads.some((read) => this.#open.has(read))) await pause(this.#clock, LOOK_MS);
+    while (reads.some((read) => this.#open.has(read))) await pause(this.clock, LOOK_MS);
   }
 
   stop(): void {
@@ -77,36 +92,32 @@ export class Reader {
     await this.#applier.reached(await this.#log.readIndex());
   }
 
-  /** At once if one slice is enough. Throws or rejects with RequestError futureRevision, compacted. */
-  range(operation: RangeOperation): RangeResult | Promise<RangeResult> {
-    const started = this.#clock.now();
-    const read = this.#state.store.rangeSlices(operation);
-    let isDone = false;
-    try {
-      isDone = this.#slice(read, started);
-    } catch (error) {
-      this.#ended(read, started, false);
-      throw error;
-    }
-    if (!isDone) return this.#inSlices(read, started);
-    this.#ended(read, started, true);
-    return read.result();
+  /** Throws RequestError futureRevision, compacted. */
+  view(operation: RangeOperation): RangeView {
+    return this.#state.store.view(operation);
   }
 
-  /** A transaction that only reads, at one revision. Rejects with RequestError. */
-  async readTxn(operation: TxnOperation): Promise<TxnResult> {
-    const steps = this.#state.store.readTxnSteps(operation);
-    this.#open.add(steps);
-    try {
-      const slices = new Slices(this.#clock);
-      for (;;) {
-        const step = steps.next();
-        if (step.done === true) return step.value;
-        if (slices.isOver) await slices.next();
-      }
-    } finally {
-      this.#open.delete(steps);
-    }
+  /** Keeps the views readable, through compactions and a snapshot, until the returned function is called. */
+  retain(views: readonly RangeView[]): () => void {
+    const unpins = views.map((view) => view.pin());
+    this.#open.add(unpins);
+    return () => {
+      this.#open.delete(unpins);
+      for (const unpin of unpins) unpin();
+    };
+  }
+
+  /** Reads a range with a small limit into memory. Rejects with RequestError futureRevision, compacted. */
+  async range(operation: RangeOperation): Promise<RangeResult> {
+    return await this.#inSlices(collectRange(this.view(operation)), (result) => result);
+  }
+
+  /**
+   * Evaluates a transaction that only reads, at one revision. `use` gets the result before anything else can run, so
+   * that it can retain the views. Rejects with RequestError.
+   */
+  txn<T>(operation: TxnOperation, use: (result: TxnResult) => T | Promise<T>): Promise<T> {
+    return this.#inSlices(this.#state.store.readTxnSteps(operation), use);
   }
 
   /** The hash of the store at a revision, 0 for the newest one. Rejects with RequestError futureRevision, compacted. */
@@ -116,28 +127,17 @@ export class Reader {
     return hash.finally(() => this.#open.delete(hash));
   }
 
-  async #inSlices(read: RangeReading, started: number): Promise<RangeResult> {
-    let ok = false;
-    this.#open.add(read);
+  async #inSlices<R, T>(steps: Steps<R>, use: (result: R) => T | Promise<T>): Promise<T> {
+    this.#open.add(steps);
     try {
-      do await nextTick(this.#clock);
-      while (!this.#slice(read, this.#clock.now()));
-      ok = true;
-      return read.result();
+      const slices = new Slices(this.clock);
+      for (;;) {
+        const step = steps.next();
+        if (step.done === true) return use(step.value);
+        if (slices.isOver) await slices.next();
+      }
     } finally {
-      this.#open.delete(read);
-      this.#ended(read, started, ok);
+      this.#open.delete(steps);
     }
-  }
-
-  /** Reads for at most one slice from `now` on. Returns whether the range is complete. */
-  #slice(read: RangeReading, now: number): boolean {
-    while (!read.step(STEP_ROWS)) if (this.#clock.now() >= now + SLICE_MS) return false;
-    return true;
-  }
-
-  #ended(read: RangeReading, started: number, ok: boolean): void {
-    this.#observe((this.#clock.now() - started) / 1000, ok);
-    read.close();
   }
 }

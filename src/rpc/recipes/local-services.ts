@@ -4,7 +4,7 @@
  */
 
 import { type Bytes, bytesOf, type Key, present } from '../../base/index.ts';
-import { joined } from '../../codec/index.ts';
+import { collected, joined } from '../../codec/index.ts';
 import { mvccpb, etcdserverpb as pb } from '../../gen/etcd.js';
 import type { CallContext, Methods } from '../../wire/index.ts';
 import { decodeMessage, encodeMessage, int64Of } from '../message.ts';
@@ -78,7 +78,7 @@ export class LocalServices {
   async #unary(name: string, request: Bytes): Promise<Bytes> {
     const method = present(this.#methods.get(name), name);
     if (method.kind !== 'unary') throw new Error(`${name} is no unary method`);
-    return joined(await method.handler(request, this.#call));
+    return joined(await collected(await method.handler(request, this.#call)));
   }
 }
 

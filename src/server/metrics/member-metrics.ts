@@ -201,7 +201,7 @@ export function metricsOf(booted: BootedNode): MetricsSource {
 function live({ node, wal }: BootedNode): ReturnType<MetricsSource['live']> {
   const status = node.status();
   return {
-    ...storeGauges(node.store, node.watchable, status),
+    ...storeGauges(node.store, node.watchable, status, node.reads.budget),
     isLeader: node.isLeader,
     isLearner: status.isLearner,
     leaderChanges: node.leaderChanges,

@@ -45,7 +45,7 @@ export function metricsSource({ member, state, watchable }: Replica): MetricsSou
     alarms: () => [],
     disks: () => member.status().disks,
     live: () => ({
-      ...storeGauges(state.store, watchable, member.status()),
+      ...storeGauges(state.store, watchable, member.status(), member.reads.budget),
       memoryBytes: state.store.memory.bytes,
       dataHeapBytes: state.store.memory.heapBytes,
       openReads: member.openReads,

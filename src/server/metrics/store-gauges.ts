@@ -1,7 +1,7 @@
 /** What the metrics of members and of replicas read alike. */
 
 import type { Store } from '../../mvcc/index.ts';
-import type { MemberStatus } from '../../node/index.ts';
+import type { MemberStatus, ResponseBudget } from '../../node/index.ts';
 import type { Counts, Live } from '../../ops/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
 
@@ -21,6 +21,12 @@ export const NOTHING_YET: Live = {
   memoryQuotaBytes: 0,
   dataHeapBytes: 0,
   dataHeapQuotaBytes: 0,
+  responseBytes: 0,
+  responseQuotaBytes: 0,
+  responsesWaiting: 0,
+  responsesTooLarge: 0,
+  responsesTimedOut: 0,
+  responsesStalled: 0,
   currentRevision: 0,
   compactRevision: 0,
   authRevision: 1,
@@ -39,6 +45,7 @@ export function storeGauges(
   { counters, currentRevision, compactRevision, keys }: Store,
   { gauges }: WatchableStore,
   { leader, committedIndex, appliedIndex, sizeBytes, sizeInUseBytes, quotaBytes }: MemberStatus,
+  budget: ResponseBudget,
 ): Live & Partial<Counts> {
   return {
     ...NOTHING_YET,
@@ -46,6 +53,12 @@ export function storeGauges(
     proposalsCommitted: committedIndex,
     proposalsApplied: appliedIndex,
     quotaBytes,
+    responseBytes: budget.usedBytes,
+    responseQuotaBytes: budget.bytesMax,
+    responsesWaiting: budget.waiting,
+    responsesTooLarge: budget.rejections.tooLarge,
+    responsesTimedOut: budget.rejections.timedOut,
+    responsesStalled: budget.rejections.stalled,
     currentRevision,
     compactRevision,
     keys,

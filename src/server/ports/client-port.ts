@@ -13,6 +13,7 @@ import {
   HttpAccess,
   type HttpServerOptions,
 } from '../../wire/index.ts';
+import { memoryLimitsOf } from '../memory-limits.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { httpOptions, type Monitored } from '../metrics/monitoring.ts';
 import { listenAll } from './listen.ts';
@@ -48,6 +49,7 @@ export async function openClientPort(options: OpenPortOptions): Promise<ClientPo
   const hasHttpAddresses = config.listenClientHttpUrls.length > 0;
   const port = await ClientPort.make({
     wire: config.wire,
+    heldBytesMax: memoryLimitsOf(config).connectionBytesMax,
     grpc: calls,
     http: {
       ...httpOptions(options),

@@ -120,7 +120,11 @@ test('a level of the tree has each folder and key once, page by page, with one l
           let from: Key = '';
           do {
             const asked = { prefix, from, limit, folders: true };
-            const page = await childrenOf(firstKeysIn({ range }), asked, new SteppedClock());
+            const page = await childrenOf(
+              firstKeysIn({ range: async (operation) => range(operation) }),
+              asked,
+              new SteppedClock(),
+            );
             expect(page.children.length).toBeLessThanOrEqual(limit);
             found.push(...page.children.map((child) => ('folder' in child ? `folder ${child.folder}` : child.key)));
             from = page.next;
@@ -141,7 +145,7 @@ test('a search finds text anywhere in a name, but for names that begin with it, 
   do {
     const asked = { prefix: '', from, limit: 2, text: 'app' };
     const page = await keysWith(
-      firstKeysIn({ range: (operation) => store.range(operation) }),
+      firstKeysIn({ range: async (operation) => store.range(operation) }),
       asked,
       new SteppedClock(),
     );

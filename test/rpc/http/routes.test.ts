@@ -186,7 +186,9 @@ test('checks can be excluded, and requested one by one', async () => {
 
 test("/livez fails if not even this member's store can be read", async () => {
   const it = setup();
-  it.member.ranges = () => Promise.reject(new RequestError('stopped'));
+  it.member.ranges = () => {
+    throw new RequestError('stopped');
+  };
   expect(await it.get('/livez')).toMatchObject({
     status: 503,
     body: '[-]serializable_read failed: etcdserver: server stopped\n\n',

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { joined, type Pieces } from '../../../src/codec/index.ts';
 import { Output } from '../../../src/wire/native/output.ts';
 import { SendQueue } from '../../../src/wire/native/send-queue.ts';
-import { encodeRangeResponse } from '../../support/range-response.ts';
+import { encodeResponse } from '../../support/range-response.ts';
 
 const HEADER = { clusterId: 1n, memberId: 2n, revision: 3, term: 4 };
 const PREFIX_BYTES = 5;
@@ -13,7 +13,7 @@ const PREFIX_BYTES = 5;
 /** Some 200 KB of pairs that hold this number and nothing else. */
 function answer(filling: number): Pieces {
   const kvs = Array.from({ length: 1000 }, () => new Uint8Array(200).fill(filling));
-  const message = encodeRangeResponse(HEADER, { kind: 'range', kvs, more: false, count: 1000, revision: 3 });
+  const message = encodeResponse(HEADER, { kind: 'range', kvs, more: false, count: 1000, revision: 3 });
   if (message instanceof Uint8Array) throw new Error('so large an answer is in pieces');
   return message;
 }

@@ -80,8 +80,7 @@ export async function childrenOf(
 /** Looks into the member's own store. */
 export function firstKeysIn(member: Pick<Member, 'range'>): FirstKeys {
   return async (range, limit) => {
-    const reading = member.range({ ...firstKeyOf(range), limit, uncounted: true });
-    const { kvs } = reading instanceof Promise ? await reading : reading;
+    const { kvs } = await member.range({ ...firstKeyOf(range), limit, uncounted: true });
     return kvs.map((kv) => {
       const { key, modRevision, version } = decodeKeyValue(kv);
       return { key, modRevision, version };

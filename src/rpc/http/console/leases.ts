@@ -1,6 +1,7 @@
 /** A page of the leases, with what is left of each and the first of its keys. */
 
 import { EMPTY_BYTES, type Key, type KeysInOrder, present } from '../../../base/index.ts';
+import { collected } from '../../../codec/index.ts';
 import type { LeaseAccess, Member } from '../../../node/index.ts';
 import type { CallContext, Methods } from '../../../wire/index.ts';
 import type { Callers } from '../../auth/callers.ts';
@@ -25,7 +26,7 @@ export async function leasesSeenBy(
   // A user without a full view may see the leases if the API would let the user read all of their keys.
   if (!member.auth.allowsAll(caller.username)) {
     const method = present(methods.get('/etcdserverpb.Lease/LeaseLeases'), 'LeaseLeases');
-    if (method.kind === 'unary') await method.handler(EMPTY_BYTES, call);
+    if (method.kind === 'unary') await collected(await method.handler(EMPTY_BYTES, call));
   }
   const all = member.leases.here;
   // Only the leader knows what is left of a lease.

@@ -1,0 +1,130 @@
+/**
+ * Writes the long lists of a response, front to back, into chunks of the pool. Each value is copied once.
+ *
+ * What surrounds the lists (header, counts, the lengths of nested messages) is known only afterwards. The writer leaves
+ * a gap for each such frame, and the frames are put in when the pieces are taken:
+ *
+ *     written     gap  kv kv kv  gap  kv kv  gap
+ *     taken       f0   kv kv kv  f1   kv kv  f2
+ */
+
+import { type Bytes, EMPTY_BYTES, present } from '../base/index.ts';
+import { CHUNK_BYTES_MAX, returnChunks, takeChunk } from './chunk-pool.ts';
+import type { Pieces } from './proto-writer.ts';
+
+/** The first buffers are small, because most responses are. */
+const FIRST_BUFFER_BYTES = 128;
+const BUFFER_GROWTH = 4;
+
+/** A tag of one byte, and a length. */
+const HEAD = new Uint8Array(6);
+
+const GAP: Bytes = new Uint8Array(0);
+
+export class ListWriter {
+  /** The bytes of all lists so far, whether they are kept or not. */
+  bytes = 0;
+  #buffer: Bytes = EMPTY_BYTES;
+  /** The open piece of the buffer. */
+  #from = 0;
+  #at = 0;
+  /** Closed pieces and gaps, and how many of them have been taken. */
+  #pieces: Bytes[] = [];
+  #taken = 0;
+  #gapsTaken = 0;
+  /** The full chunks, each with the number of pieces up to its last one. */
+  #chunks: { readonly chunk: Bytes; readonly pieces: number }[] = [];
+  #chunksTaken = 0;
+  #isCounting = false;
+
+  /** Writes a field of bytes or an encoded message. `field` is less than 16. It keeps no reference to `value`. */
+  add(field: number, value: Bytes): void {
+    HEAD[0] = field * 8 + 2;
+    let headBytes = 1;
+    let rest = value.length;
+    for (; rest >= 0x80; rest >>>= 7) HEAD[headBytes++] = (rest & 0x7f) | 0x80;
+    HEAD[headBytes++] = rest;
+    this.bytes += headBytes + value.length;
+    if (this.#isCounting) return;
+    for (let i = 0; i < headBytes; i++) {
+      if (this.#at === this.#buffer.length) this.#nextBuffer(headBytes + value.length);
+      this.#buffer[this.#at++] = HEAD[i] as number;
+    }
+    for (let copied = 0; copied < value.length; ) {
+      if (this.#at === this.#buffer.length) this.#nextBuffer(value.length - copied);
+      const length = Math.min(value.length - copied, this.#buffer.length - this.#at);
+      this.#buffer.set(length === value.length ? value : value.subarray(copied, copied + length), this.#at);
+      this.#at += length;
+      copied += length;
+    }
+  }
+
+  /** The next frame goes here. */
+  gap(): void {
+    this.#closePiece();
+    this.#pieces.push(GAP);
+  }
+
+  /** Nothing more is added: the last chunk is taken with its pieces. */
+  end(): void {
+    this.#closeBuffer();
+  }
+
+  /** Frees all that has not been taken. From here on it only counts bytes. */
+  discard(): void {
+    this.#closeBuffer();
+    returnChunks(this.#chunks.slice(this.#chunksTaken).map(({ chunk }) => chunk));
+    this.#chunks = [];
+    this.#pieces = [];
+    this.#isCounting = true;
+  }
+
+  /** Whether there are pieces to take. */
+  get hasPieces(): boolean {
+    return this.#taken < this.#pieces.length;
+  }
+
+  /**
+   * Takes the next closed pieces, until they have `bytesMax` bytes or none is left. `frames` has all frames of the
+   * message. The receiver returns the chunks to the pool.
+   */
+  take(frames: readonly Bytes[], bytesMax: number = Number.POSITIVE_INFINITY): Pieces {
+    const pieces: Bytes[] = [];
+    for (let bytes = 0; bytes < bytesMax && this.hasPieces; ) {
+      const written = this.#pieces[this.#taken] as Bytes;
+      this.#pieces[this.#taken++] = EMPTY_BYTES;
+      const piece = written === GAP ? present(frames[this.#gapsTaken++], 'a frame for each gap') : written;
+      if (piece.length > 0) pieces.push(piece);
+      bytes += piece.length;
+    }
+    const chunks: Bytes[] = [];
+    for (let next = this.#chunks[this.#chunksTaken]; next !== undefined && next.pieces <= this.#taken; ) {
+      chunks.push(next.chunk);
+      this.#chunks[this.#chunksTaken] = TAKEN;
+      next = this.#chunks[++this.#chunksTaken];
+    }
+    return chunks.length === 0 ? pieces : Object.assign(pieces, { chunks });
+  }
+
+  #closePiece(): void {
+    if (this.#at > this.#from) this.#pieces.push(this.#buffer.subarray(this.#from, this.#at));
+    this.#from = this.#at;
+  }
+
+  #closeBuffer(): void {
+    this.#closePiece();
+    if (this.#buffer.length === CHUNK_BYTES_MAX)
+      this.#chunks.push({ chunk: this.#buffer, pieces: this.#pieces.length });
+    this.#buffer = EMPTY_BYTES;
+    this.#from = 0;
+    this.#at = 0;
+  }
+
+  #nextBuffer(bytesNeeded: number): void {
+    const bytes = Math.max(FIRST_BUFFER_BYTES, BUFFER_GROWTH * this.#buffer.length, bytesNeeded);
+    this.#closeBuffer();
+    this.#buffer = bytes < CHUNK_BYTES_MAX / 2 ? Buffer.allocUnsafe(bytes) : takeChunk();
+  }
+}
+
+const TAKEN = { chunk: EMPTY_BYTES, pieces: 0 };
