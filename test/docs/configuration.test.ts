@@ -17,7 +17,7 @@ function rowOf({ name, initial, help, use, reason }: Flag): string {
 test('the page has a row for each flag, with its default and its meaning, and no other', () => {
   const rows = page.split('\n').filter((line) => line.startsWith('| `--') && line.split(' | ').length === 3);
   const inReference = rows.slice(rows.findIndex((row) => row.startsWith('| `--name` |')));
-  // A flag that has moved is notified of once.
+  // A flag that has moved is reported once.
   const expected = [...FLAGS.values()].filter(({ name, successor }) => successor === undefined && !isGeneral(name));
   expect(inReference).toEqual(expected.map(rowOf));
 });

@@ -252,7 +252,7 @@ test('wrong use is an error', () => {
   expect(() => start(bootstrapped(['1'], bytesOf('')), { heartbeatTicks: 10 })).toThrow('must be above heartbeatTicks');
 });
 
-test('a patient member learns of a commit with the next entries, when it is due, or when it waits for it', () => {
+test('a member with lazy commits learns of a commit with the next entries, when it is due, or when it waits for it', () => {
   const raft = leader();
   const accept = (index: number, lazyCommit: boolean) => {
     return ofKind(hear(raft, '2', { kind: 'appendEntriesAccepted', index, lazyCommit }), 'appendEntries')

@@ -105,7 +105,7 @@ const rejected: readonly Step[] = [
   noted('no key is worse than an unknown sort', range('', { sort_order: 7 })),
   differs('unknownSort', range('a', { sort_order: 7 })),
   differs('unknownSort', range('a', { sort_order: -1 })),
-  // An unknown target makes etcd 3.4 end itself, so it cannot be requested one.
+  // An unknown target makes etcd 3.4 end itself, so it cannot be asked for one.
   noted('worse than a revision of the future', differs('unknownSort', range('a', { sort_order: 3, revision: 99 }))),
   range('a', { revision: 99, serializable: true }),
   range('a', { revision: 99, count_only: true }),
