@@ -395,6 +395,32 @@ test('what was committed while the disk was full is written amid an entry that i
   expect(await scanOf(table)).toEqual([2, 3, 4, 5].map((main) => `${main}.0 v${main}`));
 });
 
+test.each(['committed', 'abandoned'])('the records of a long entry are written as they come (%s)', async (end) => {
+  const table = new MemoryTable();
+  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const markAt = (currentRevision: number) => ({ currentRevision, compactRevision: -1, finishedCompactRevision: -1 });
+  backend.putRecord(2, 0, false, bytes('before'));
+  backend.putStoreMark(markAt(2));
+  backend.commit({ index: 1, term: 1 });
+  backend.apart();
+  for (let sub = 0; sub < 100; sub++) {
+    backend.putRecord(3, sub, true, new Uint8Array(64 * 1024));
+    await backend.pressure();
+  }
+  expect(table.keys().length).toBeGreaterThan(60);
+  if (end === 'committed') {
+    backend.putStoreMark(markAt(3));
+    backend.commit({ index: 2, term: 1 });
+  }
+  await backend.close();
+  const reopened = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const records = table.keys().length - 1;
+  expect([reopened.applied.index, reopened.totals.count, records]).toEqual(
+    end === 'committed' ? [2, 101, 101] : [1, 1, 1],
+  );
+  await reopened.close();
+});
+
 test('closing does not wait for a full disk, because the log has the data', async () => {
   const clock = new SimulatedClock();
   const table = new MemoryTable();

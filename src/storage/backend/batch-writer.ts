@@ -10,8 +10,11 @@
  * An entry that is applied in steps may take seconds, or never end, because the member is stopped. It begins a batch of
  * its own, so that nobody who waits for what was committed before has to wait for it:
  *
- *     put commit  note | apart()  put  put  put ... commit
- *     ~~~ written ~~~~   ~~~~~~~~~~ written later ~~~~~~~~
+ *     put commit  note | apart()  put put put | put put put | put  commit
+ *     ~~~ written ~~~~   ~~ old summary ~~~~~   old summary   new summary
+ *
+ * It may delete millions of keys, so its records are written as they come. They belong to a revision that the summary
+ * does not have yet. Readers of the table stop before it, and a start deletes it (unfinished-revision.ts).
  *
  * A full disk. The batch that does not fit is kept, and later changes are collected behind it. Every DISK_FULL_RETRY_MS
  * the table is reopened and the batch written again. Callers that need the disk are rejected meanwhile.
@@ -21,9 +24,13 @@ import { type Bytes, equalBytes, type Timer } from '../../base/index.ts';
 import { BackendCorruptError, BackendFailedError, type BackendOptions } from './backend.ts';
 import type { OrderedTable, TableBatch } from './ordered-table.ts';
 import { SUMMARY_KEY } from './record-encoding.ts';
+import { RECORD_KEYS_FROM } from './record-key.ts';
+import { UNFINISHED_REVISION_KEY } from './unfinished-revision.ts';
 
 /** With more than this unwritten, pressure() makes the applier wait until half of it is written. */
 const UNWRITTEN_BYTES_MAX = 16 * 1024 * 1024;
+/** The same for large deletes and compactions. Their rows are small, and cost more in V8's heap than on disk. */
+const BACKLOG_BYTES_MAX = 2 * 1024 * 1024;
 /**
  * A batch is written at this size, or this time after the one before it, which is etcd's default of
  * --backend-batch-interval. After a crash, a tenth of a second is applied again from the log. A batch for each write
@@ -76,6 +83,12 @@ export class BatchWriter {
   #isCommitted = true;
   /** The next change begins a new batch if the open one has anything that is committed. */
   #isApart = false;
+  /** Whether the open batch has only uncommitted new records, which can be written before their commit. */
+  #addsOnlyRecords = true;
+  /** Whether the last closed batch has uncommitted records. */
+  #isUnfinished = false;
+  /** The summary of the last closed batch. */
+  #closedSummary: Bytes | undefined;
   /** Batches that wait until the one before them is written, and the size of all that are closed and not written. */
   readonly #closed: ClosedBatch[] = [];
   #closedBytes = 0;
@@ -103,6 +116,7 @@ export class BatchWriter {
     this.#table = table;
     this.#options = options;
     this.#writtenSummary = table.get(SUMMARY_KEY);
+    this.#closedSummary = this.#writtenSummary;
     this.#batch = table.batch();
   }
 
@@ -128,11 +142,17 @@ export class BatchWriter {
   }
 
   put(key: string, value: Bytes): void {
+    this.#addsOnlyRecords &&= key.startsWith(RECORD_KEYS_FROM);
+    this.#put(key, value);
+  }
+
+  #put(key: string, value: Bytes): void {
     this.#batch.put(key, value);
     this.#bytes += value.length + ROW_OVERHEAD_BYTES;
   }
 
   delete(key: string): void {
+    this.#addsOnlyRecords = false;
     this.#batch.delete(key);
     this.#bytes += ROW_OVERHEAD_BYTES;
   }
@@ -140,6 +160,7 @@ export class BatchWriter {
   /** Everything put or deleted so far is the state after an entry: the open batch may be written. */
   commit(): void {
     this.#isApart = false;
+    this.#addsOnlyRecords = false;
     this.#committed();
   }
 
@@ -152,7 +173,7 @@ export class BatchWriter {
   /** Puts a row that is not part of the state. It needs no commit. */
   putBeside(key: string, value: Bytes): void {
     if (this.#failure !== undefined) throw this.#failure;
-    this.put(key, value);
+    this.#put(key, value);
     this.#isDirty = true;
     if (this.#isCommitted) this.#committed();
   }
@@ -160,8 +181,25 @@ export class BatchWriter {
   /** See DurableBackend. */
   pressure(): Promise<void> | undefined {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    if (this.#isApart && !this.#isCommitted) return this.#midEntryPressure();
     if (this.#bytes + this.#closedBytes <= UNWRITTEN_BYTES_MAX) return undefined;
     return this.#until(() => this.#bytes + this.#closedBytes <= UNWRITTEN_BYTES_MAX / 2);
+  }
+
+  /** Writes the records of the unfinished entry if there are enough. Waits only for batches that can be written. */
+  #midEntryPressure(): Promise<void> | undefined {
+    if (this.#addsOnlyRecords && this.#bytes >= BATCH_BYTES_ENOUGH && this.#closedSummary !== undefined) {
+      this.#closed.push(this.#closeBatch(this.#closedSummary));
+      this.#writeNext();
+    }
+    return this.#closedBytes <= BACKLOG_BYTES_MAX
+      ? undefined
+      : this.#until(() => this.#closedBytes <= BACKLOG_BYTES_MAX / 2);
+  }
+
+  /** Whether so much is unwritten that a compaction should wait. */
+  get isBacklogged(): boolean {
+    return this.#bytes + this.#closedBytes > BACKLOG_BYTES_MAX;
   }
 
   /** Resolves when the table has everything that is committed. Rejects while the disk is full. */
@@ -210,7 +248,8 @@ export class BatchWriter {
     void this.#write(next);
   }
 
-  #closeBatch(): ClosedBatch {
+  /** With `oldSummary` for a batch whose records are not committed. */
+  #closeBatch(oldSummary?: Bytes): ClosedBatch {
     const { clock, failpoints } = this.#options;
     const batch = this.#batch;
     const bytes = this.#bytes;
@@ -219,7 +258,11 @@ export class BatchWriter {
     this.#isDue = false;
     this.#closedAt = clock.now();
     failpoints?.hit('commitBeforePreCommitHook');
-    const summary = this.#options.summary();
+    const summary = oldSummary ?? this.#options.summary();
+    this.#closedSummary = summary;
+    if (oldSummary !== undefined && !this.#isUnfinished) batch.put(UNFINISHED_REVISION_KEY, Uint8Array.of(1));
+    if (oldSummary === undefined && this.#isUnfinished) batch.delete(UNFINISHED_REVISION_KEY);
+    this.#isUnfinished = oldSummary !== undefined;
     batch.put(SUMMARY_KEY, summary);
     failpoints?.hit('commitAfterPreCommitHook');
     failpoints?.hit('beforeStartDBTxn');
@@ -227,6 +270,7 @@ export class BatchWriter {
     failpoints?.hit('afterStartDBTxn');
     this.#closedBytes += bytes;
     this.#bytes = 0;
+    this.#addsOnlyRecords = true;
     this.#isDirty = false;
     return { batch, number: this.#number++, summary, bytes };
   }

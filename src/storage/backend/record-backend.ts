@@ -46,6 +46,7 @@ import { recordHash } from './record-hash.ts';
 import { RECORD_KEYS_FROM, RECORD_KEYS_TO, recordKey } from './record-key.ts';
 import { RecordTotals } from './record-totals.ts';
 import { EMPTY_SUMMARY, readSummary } from './table-summary.ts';
+import { deleteUnfinishedRevision } from './unfinished-revision.ts';
 
 /** How much of the store is compacted in one step when it is defragmented. */
 const DEFRAGMENTED_BYTES = 64 * 1024 * 1024;
@@ -104,7 +105,9 @@ export class RecordBackend implements DurableBackend {
    * DataDirectoryError if it is of another format.
    */
   static async open(table: OrderedTable, options: BackendOptions): Promise<RecordBackend> {
-    return new RecordBackend(table, options, await readSummary(table));
+    const summary = await readSummary(table);
+    await deleteUnfinishedRevision(table, summary.mark);
+    return new RecordBackend(table, options, summary);
   }
 
   get totals(): DurableBackend['totals'] {
@@ -216,6 +219,10 @@ export class RecordBackend implements DurableBackend {
 
   pressure(): Promise<void> | undefined {
     return this.#writer.pressure();
+  }
+
+  get isBacklogged(): boolean {
+    return this.#writer.isBacklogged;
   }
 
   apart(): void {
