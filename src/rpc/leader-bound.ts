@@ -1,15 +1,15 @@
 /**
- * Streams whose clients require a leader (metadata `hasleader: true`). A member that is cut off from its leader would
- * keep them open and silent; they are ended instead, so that their clients go to another member.
+ * Streams whose clients require a leader (metadata `hasleader: true`). A member that is partitioned from its leader
+ * would keep them open and silent. They are ended instead, so that their clients move to another member.
  *
- *     a look each election timeout:   leader   -   leader   -   -   -
- *     looks in a row without one:       0      1     0      1   2   3: all of them are ended, with `no leader`
+ *     a check each election timeout:   leader   -   leader   -   -   -
+ *     checks in a row without one:       0      1     0      1   2   3: all of them are ended, with `no leader`
  */
 
 import { type Clock, ERRORS, type Timer } from '../base/index.ts';
 import type { CallContext, CallStatus, SendStream } from '../wire/index.ts';
 
-/** Looks in a row without a leader that end the streams. etcd's number. */
+/** Checks in a row without a leader that end the streams. etcd's number. */
 export const LOOKS_WITHOUT_LEADER_MAX = 3;
 
 const { status, text } = ERRORS.noLeader;
@@ -112,7 +112,7 @@ class LeaderBoundCall implements CallContext {
   }
 
   leaderLost(): void {
-    // Ends the stream before the handler hears of it: a status that the handler sends then comes too late.
+    // Ends the stream before the handler is notified, so that a status from the handler is ignored.
     this.#stream.end(NO_LEADER);
     this.#cancel();
   }

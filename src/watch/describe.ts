@@ -10,7 +10,7 @@ export interface WatcherDescription {
   readonly state: WatcherState;
   readonly peer: string;
   readonly user: string;
-  /** Revisions that it has not been told of, whether or not they match its range. */
+  /** Revisions that it has not received, whether or not they match its range. */
   readonly revisionsBehind: number;
   /** Bytes of its events that wait in the channel or in the batch that it keeps. */
   readonly bytesQueued: number;
@@ -20,10 +20,10 @@ export interface WatcherDescription {
 
 /** A replica that copies the history of this member by a watch. */
 export interface ReplicaDescription {
-  /** In its own words. */
+  /** What the replica reports about itself. */
   readonly introduction: string;
   readonly peer: string;
-  /** It has been told of everything up to here. */
+  /** It was sent everything up to here. */
   readonly revision: number;
 }
 
@@ -35,7 +35,7 @@ const LOOKED_AT_MAX = 5000;
 /** Which watchers are wanted; all if nothing is given. */
 export interface WantedWatchers {
   readonly streams?: Iterable<WatcherStream> | undefined;
-  /** Those that are told of this key. */
+  /** Those whose range contains this key. */
   readonly key?: Key | undefined;
 }
 
@@ -68,7 +68,7 @@ function* watchersOf(streams: Iterable<WatcherStream>, key?: Key): Generator<Wat
   }
 }
 
-/** Groups are searched by key. Victims are in none, so the first of them are looked at one by one. */
+/** Groups are searched by key. Victims are in none, so the first of them are checked one by one. */
 function* watchersOfKey(placement: Placement, key: Key): Generator<Watcher> {
   let looked = 0;
   for (const { victims } of placement.victimStreams) {
@@ -123,7 +123,7 @@ function describeWatcher(placement: Placement, watcher: Watcher, now: number): W
   const { id, key, end, state, stream, behindSince } = watcher;
   const behind = state === 'unsynced' || state === 'victim';
   const bytesQueued = stream.queuedBytesOf(watcher) + (watcher.unsent?.sizeBytes(watcher.prevKv) ?? 0);
-  // The batch that a victim keeps has not been told, though the cursor is after it.
+  // The batch that a victim keeps was not delivered, although the cursor is after it.
   const cursor = watcher.unsent?.firstRevision ?? watcher.minRev;
   return {
     watchId: id,

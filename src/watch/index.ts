@@ -1,4 +1,4 @@
-/** Watchers and what they are told. Start at watchable-store.ts. */
+/** Watchers, and the delivery of events up to each stream's channel. Start at watchable-store.ts. */
 
 export type { ReplicaDescription, WatcherDescription } from './describe.ts';
 export { type EventList, SharedEvent } from './event-list.ts';

@@ -1,6 +1,6 @@
 /**
- * A map from half-open intervals of keys [begin, end) to values. It finds all intervals that hold a key in
- * O(log n + found). Watchers of ranges live in one: the key of an event finds the watchers to tell.
+ * A map from half-open intervals of keys [begin, end) to values. It finds all intervals that contain a key in O(log n +
+ * found). Watchers of ranges live in one: the key of an event finds the watchers to notify.
  *
  * It is an AVL tree ordered by (begin, end). Every node also knows `maxEnd`, the greatest end in its subtree, so a
  * search skips each subtree that ends before the key:
@@ -128,7 +128,7 @@ function removeNode<T>(tree: Tree<T>, interval: Interval): Tree<T> {
   }
   if (tree.left === undefined) return tree.right;
   if (tree.right === undefined) return tree.left;
-  // The next node in order takes the place of the removed one.
+  // The next node in order replaces the removed one.
   const right = removeFirst(tree.right, (first) => {
     tree.begin = first.begin;
     tree.end = first.end;
@@ -181,7 +181,7 @@ export class IntervalTree<T> {
     return this.#node(interval)?.value;
   }
 
-  /** Adds to `into` the values of all intervals that hold `key`, in order of (begin, end). */
+  /** Adds to `into` the values of all intervals that contain `key`, in order of (begin, end). */
   collectHolding(key: Key, into: T[]): void {
     collectHolding(this.#root, key, into);
   }

@@ -1,7 +1,4 @@
-/**
- * How long watch responses take from apply to socket, counted in a few bins: cheap enough to be done for every turn
- * that sends.
- */
+/** The latency of watch responses from apply to socket, counted in a few bins. */
 
 /** Upper bounds of the bins; one more bin is beyond them. */
 export const WATCH_LATENCY_BOUNDS_MS: readonly number[] = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000];

@@ -3,14 +3,14 @@
  *
  *     SyncLoop     a pass at most every SYNC_PERIOD_MS, so that watchers created together are served together;
  *                  while passes make progress and work remains, again after as long as the last pass took
- *     VictimLoop   at once when a stream reports room, else every VICTIM_RETRY_MS while there are victims: a channel
- *                  with a little room reports nothing
+ *     VictimLoop   at once when a channel has drained, else every VICTIM_RETRY_MS while there are victims: a channel
+ *                  with a few free slots reports nothing
  */
 
 import type { Clock, Timer } from '../base/index.ts';
 import { SYNC_PERIOD_MS, VICTIM_RETRY_MS } from './limits.ts';
 
-/** The work of a loop, and how it knows whether there is any. */
+/** The work of a loop. */
 export interface Rounds {
   /** Runs one pass. Returns whether it made progress. */
   pass(): boolean;
@@ -20,14 +20,14 @@ export interface Rounds {
   readonly reach?: (() => PromiseLike<unknown> | undefined) | undefined;
 }
 
-/** Runs its next pass at the earliest of the moments asked for. */
+/** Runs its next pass at the earliest of the requested times. */
 abstract class Loop {
   protected readonly clock: Clock;
   protected readonly rounds: Rounds;
   #running = false;
   #timer: Timer | undefined = undefined;
   #at = 0;
-  /** Whether the failpoint holds up a pass. */
+  /** Whether the failpoint delays a pass. */
   #isHeld = false;
 
   constructor(clock: Clock, rounds: Rounds) {
@@ -49,12 +49,12 @@ abstract class Loop {
   /** There is new work. */
   abstract wake(): void;
 
-  /** Work can go on at once. */
+  /** Work can continue at once. */
   hurry(): void {
     this.runWithin(0);
   }
 
-  /** Runs one pass, and says when the next one is. */
+  /** Runs one pass, and schedules the next one. */
   protected abstract round(): void;
 
   protected runWithin(delayMs: number): void {

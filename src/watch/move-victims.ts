@@ -1,7 +1,7 @@
 /**
- * Moves victims on when their streams have room again. A victim that kept a batch hands it over. One that kept nothing
- * has to read its events again first, so only as many of these are released as the channel has room for, and none
- * before the channel would take the response that it rejected last.
+ * Releases victims whose channels have drained. A victim that kept a batch hands it over. One that kept nothing has to
+ * read its events again first. So only as many of these are released as the channel has free slots, and none before the
+ * channel would accept the response that it rejected last.
  */
 
 import { VICTIMS_PER_PASS_MAX } from './limits.ts';
@@ -15,7 +15,7 @@ export interface Moved {
   readonly more: boolean;
 }
 
-/** Runs one pass over the streams with victims, in turn. A stream without room costs one look. */
+/** Runs one pass over the streams with victims, round-robin. */
 export function moveVictims(placement: Placement): Moved {
   const { victimStreams } = placement;
   let moved = 0;
@@ -24,7 +24,7 @@ export function moveVictims(placement: Placement): Moved {
     if (moved >= VICTIMS_PER_PASS_MAX) return { moved, more: true };
     const movedHere = moveVictimsOf(placement, stream);
     moved += movedHere;
-    // A stream that had its turn goes to the end of the line.
+    // A stream that was served goes to the end of the queue.
     if (movedHere > 0 && victimStreams.delete(stream)) victimStreams.add(stream);
   }
   return { moved, more: false };
@@ -35,8 +35,7 @@ function moveVictimsOf(placement: Placement, stream: WatcherStream): number {
   for (let room = stream.room; room > 0; room--) {
     const watcher = stream.victims.first;
     if (watcher === undefined) break;
-    // The cursor is after the last event of the batch, so everything before the cursor has been told once the batch is
-    // sent.
+    // The cursor is just after the batch, so the revision before the cursor is the right header.
     const mayGo = watcher.unsent === undefined ? stream.takesRefused : watcher.send(watcher.unsent, watcher.minRev - 1);
     if (!mayGo) break;
     placement.goOn(watcher, watcher.minRev);

@@ -1,6 +1,7 @@
 /**
- * The responses without events in a channel: bookmarks and cancellations. There may be one of each for every watcher,
- * so a dropped one is not searched for. It leaves when it is first, or when most of the queue is dropped.
+ * The responses without events in a channel: progress notifications and cancellations. There may be one of each for
+ * every watcher, so a dropped one is not searched for. It leaves when it is first, or when most of the queue is
+ * dropped.
  */
 
 import type { QueuedResponse } from './watch-response.ts';
@@ -11,7 +12,7 @@ export class Notices {
   #first: QueuedResponse | undefined = undefined;
   #last: QueuedResponse | undefined = undefined;
   #size = 0;
-  /** The bookmark of the whole stream. Any other in the queue is dropped. */
+  /** The progress notification for the whole stream. Any other in the queue is dropped. */
   #forAll: QueuedResponse | undefined = undefined;
   /** Since the last sweep: the watchers whose notices were dropped, and how many notices were. */
   #gone: Set<Watcher> | undefined = undefined;

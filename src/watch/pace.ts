@@ -1,11 +1,12 @@
 /**
- * Keeps the applier from queueing events faster than the member can send them.
+ * Backpressure from the watch send loops on the applier: it keeps the applier from queueing events faster than the
+ * member can send them. Backpressure from a slow client is another matter, and ends at its channel (channel.ts).
  *
- * Telling a watcher costs much less than sending to it. Under a flood of writes the channels of all streams would fill,
- * though their clients read. Each watcher would then read history by itself, which costs several times as much.
+ * Notifying a watcher costs much less than sending to it. Under a flood of writes the channels of all streams would
+ * fill, although their clients read. Each watcher would then read history by itself, which costs several times as much.
  *
- * Only streams that wait for their turn count, not those whose client is slow. So the applier waits for the member's
- * own work, never for a client.
+ * Only streams in the send queue count, and a stream whose client is slow is not in it. So the applier waits for the
+ * member's own work, never for a client.
  *
  * Waiting slows down clients that write through this member, but not a leader elsewhere. Reads need the entries, too.
  * So the applier stops waiting when its entries get old, and lets the watchers fall behind.
@@ -15,17 +16,17 @@ import type { Clock } from '../base/index.ts';
 import { BACKLOG_EVENTS_MIN, BACKLOG_EVENTS_PER_STREAM, BACKLOG_WAIT_MS_MAX, LAG_MS_MAX } from './limits.ts';
 
 export interface Paced {
-  /** Events that synced watchers were told, and events that were sent. Both are counted since the start. */
+  /** Events that were queued for synced watchers, and events that were sent. Both are counted since the start. */
   told(): number;
   sent(): number;
-  /** Streams that wait for their turn to send. */
+  /** Streams in the send queue. */
   waiting(): number;
 }
 
 export class Pace {
   readonly #clock: Clock;
   readonly #paced: Paced;
-  /** The part of `told - sent` that is not waited for: events of slow clients, dropped ones, and history. */
+  /** The part of `queued - sent` that is not waited for: events of slow clients, dropped ones, and history. */
   #excused = 0;
   /** The entries up to `index` have been held back since that time. Unset once they are applied. */
   #held: { readonly index: number; readonly since: number } | undefined = undefined;
@@ -44,7 +45,7 @@ export class Pace {
     return now - this.#held.since < LAG_MS_MAX;
   }
 
-  /** Calls `done` in a later turn: when few enough events wait, or after a limit. */
+  /** Calls `done` in a later event-loop iteration: when few enough events wait, or after a limit. */
   onceSent(done: () => void): void {
     const clock = this.#clock;
     const latest = clock.now() + BACKLOG_WAIT_MS_MAX;

@@ -3,13 +3,13 @@
  *
  *                          +---------------- notify: the channel is full ---------------+
  *                          |                                                            v
- *     watch --start > rev--> synced <--caught up-- unsynced --no room in its stream--> victim
+ *     watch --start > rev--> synced <--caught up-- unsynced ---the channel is full---> victim
  *          \                 |    ^                ^  |  ^                              |  |
- *           \                +----|--- restore ----+  |  +------ room, and behind ------+  |
+ *           \                +----|--- restore ----+  |  +----- drained, and behind ----+  |
  *            \--start <= rev------|----------------^  |                                    |
- *                                 +-------------------|--- room, and all delivered --------+
+ *                                 +-------------------|--- drained, and all delivered -----+
  *                                                     v
- *                                                 compacted    (told once; leaves when that has been taken)
+ *                                                 compacted    (cancelled once; leaves when that was taken)
  */
 
 import { assert, type Clock } from '../base/index.ts';
@@ -31,28 +31,30 @@ function unsentBytesOf(watcher: Watcher): number {
 /** Watchers that were synced, and count as synced until moveOutdated gets to them. */
 interface Outdated {
   group: WatcherGroup;
-  /** The first revision that they have not been told of. */
+  /** The first revision that they may still need. */
   readonly next: number;
 }
 
 export class Placement {
   readonly #clock: Clock;
-  /** The newest revision that watchers have been told of, or are being told. */
+  /** The newest revision that was passed to notify or restore. */
   rev: number;
-  /** Some synced watchers have not been told of `rev` yet: those that match it and whose cursor is not beyond it. */
+  /**
+   * Some synced watchers have not been notified of `rev` yet: those that match it and whose cursor is not beyond it.
+   */
   isTelling = false;
-  /** Watchers and streams that were asked for a bookmark while bookmarks had to wait. */
+  /** Progress requests that arrived while progress notifications had to wait. */
   readonly askedMeanwhile: Set<Watcher | WatcherStream> = new Set();
   synced: WatcherGroup = new WatcherGroup();
   unsynced: WatcherGroup = new WatcherGroup();
   /**
-   * Unsynced watchers that are out of the queue, because a long revision is being read for them. One group for each
+   * Unsynced watchers that are out of the queue, because a large revision is being scanned for them. One group for each
    * such revision.
    */
   readonly reading: Set<WatcherGroup> = new Set();
   /** Watchers that a store had when a snapshot replaced it, until moveOutdated has moved them. */
   readonly outdated: Outdated[] = [];
-  /** Streams with victims. The victims themselves are in their streams' lists, because they wait for room there. */
+  /** Streams with victims. The victims themselves are in their streams' lists, because they wait for that channel. */
   readonly victimStreams: Set<WatcherStream> = new Set();
   /** Streams with a progress request that waits for all their watchers to be synced. */
   readonly progressStreams: Set<WatcherStream> = new Set();
@@ -64,8 +66,8 @@ export class Placement {
   }
 
   /**
-   * Places a new watcher that wants `startRev` and what follows; 0 stands for what comes next. Returns whether it has
-   * to catch up.
+   * Adds a new watcher that wants `startRev` and what follows; 0 stands for what comes next. Returns whether it has to
+   * catch up.
    */
   begin(watcher: Watcher, startRev: number): boolean {
     this.gauges.watchers++;
@@ -87,7 +89,7 @@ export class Placement {
     this.settleProgress(watcher.stream);
   }
 
-  /** The watcher has been told of everything up to `rev`. */
+  /** The watcher has received everything up to `rev`. */
   toSynced(watcher: Watcher): void {
     assert(watcher.minRev > this.rev, () => `watcher ${watcher.id} at ${watcher.minRev} is not synced at ${this.rev}`);
     this.#enter(watcher, 'synced');
@@ -103,7 +105,7 @@ export class Placement {
     this.unsynced.add(watcher);
   }
 
-  /** The stream has no room. The watcher keeps its cursor and reads from there when there is room. */
+  /** The channel is full. The watcher keeps its cursor, and reads from there when the channel has drained. */
   toVictim(watcher: Watcher): void {
     this.#enter(watcher, 'victim');
     const { stream } = watcher;
@@ -112,8 +114,8 @@ export class Placement {
   }
 
   /**
-   * The stream has no room for these events. The watcher keeps them if the stream's budget allows it: a compaction
-   * cannot take them away then.
+   * The channel is too full for these events. The watcher keeps them if the stream's budget allows it, so that a
+   * compaction cannot remove them.
    */
   toVictimHolding(watcher: Watcher, events: EventList): void {
     watcher.minRev = events.firstRevision;
@@ -131,7 +133,7 @@ export class Placement {
     watcher.minRev = events.lastRevision + 1;
   }
 
-  /** A watcher that was behind has been told of everything below `minRev`. */
+  /** A watcher that was behind has received everything below `minRev`. */
   goOn(watcher: Watcher, minRev: number): void {
     watcher.minRev = minRev;
     if (minRev <= this.rev) this.toUnsynced(watcher);
@@ -148,8 +150,8 @@ export class Placement {
   }
 
   /**
-   * Sends the bookmark for all that the stream waits for, once it is true. Only this method sends it, so all requests
-   * that wait share one. Returns whether it was sent.
+   * Sends the progress notification for all watchers that the stream waits for, once it is true. Only this method sends
+   * it, so all requests that wait share one. Returns whether it was sent.
    */
   settleProgress(stream: WatcherStream): boolean {
     if (!stream.progressAwaited || !this.#isSynced(stream)) return false;
@@ -160,9 +162,8 @@ export class Placement {
   }
 
   /**
-   * A snapshot has replaced the store by one at revision `rev`. Synced watchers have not been told of the revisions
-   * between. They become unsynced, by moveOutdated, and read them from history. Those that are behind stay where they
-   * are.
+   * A snapshot has replaced the store by one at revision `rev`. Synced watchers have missed the revisions in between.
+   * They become unsynced, by moveOutdated, and read them from history. Those that are behind stay where they are.
    */
   restore(rev: number): void {
     assert(rev >= this.rev, () => `a store at revision ${rev} cannot replace one at ${this.rev}`);
@@ -198,12 +199,12 @@ export class Placement {
     return true;
   }
 
-  /** Some watchers that count as synced have not been told of everything up to `rev`, so bookmarks have to wait. */
+  /** Some watchers that count as synced do not have everything up to `rev`, so progress notifications wait. */
   get bookmarksWait(): boolean {
     return this.isTelling || this.outdated.length > 0;
   }
 
-  /** Whether a bookmark at the present revision is true and useful for every watcher of the stream. */
+  /** Whether a progress notification at the present revision is true and useful for every watcher of the stream. */
   #isSynced(stream: WatcherStream): boolean {
     return !this.bookmarksWait && stream.behind === 0 && !stream.anyStartsAfter(this.rev + 1);
   }

@@ -1,31 +1,31 @@
 /**
- * Bookmarks: responses without events. The revision of a bookmark says that everything up to it has been delivered.
+ * Progress notifications: responses without events, which say that everything up to their revision was delivered.
  *
- * A client asks for all watchers of its stream. If all are synced, one response with id -1 answers for all. Otherwise
- * each synced watcher gets its own at once, each other one when it has caught up, and the response for all follows when
- * it is true:
+ * A client requests progress for all watchers of its stream. If all are synced, one response with id -1 covers them.
+ * Otherwise each synced watcher gets its own at once, each other one when it has caught up, and the response for all
+ * follows when it is true:
  *
- *     w1 synced, w2 behind    progress    w1: bookmark 9    (w2 catches up)    w2: bookmark 11    all: bookmark 11
+ *     w1 synced, w2 behind    request    w1: progress 9    (w2 catches up)    w2: progress 11    all: progress 11
  *
- * While a revision is being told in slices, and while watchers are moved after a snapshot, requests wait.
+ * Requests wait while a revision is notified in steps, and while watchers are moved after a snapshot.
  *
- * A watcher that starts in the future counts as behind until the revision before its start. A client may resume from a
- * bookmark, and must not be led to a revision below its start. A bookmark is queued after all events that it covers,
- * and the revision never goes back, so bookmarks do not either.
+ * A watcher that starts in the future counts as behind until the revision before its start: a client may resume from a
+ * progress notification, and must not be led below its start. A notification is queued after all events that it covers,
+ * and its revision never decreases.
  */
 
 import type { Clock, Timer } from '../base/index.ts';
 import type { Placement } from './placement.ts';
 import { Watcher, type WatcherStream } from './watcher.ts';
 
-/** Whether a bookmark at the present revision is true and useful for the watcher. */
+/** Whether a progress notification at the present revision is true and useful for the watcher. */
 function isAllNotified(placement: Placement, watcher: Watcher): boolean {
   return watcher.state === 'synced' && watcher.minRev <= placement.rev + 1;
 }
 
 /**
- * A bookmark for one watcher: now, or when it has caught up. A watcher that starts in the future gets none below its
- * start.
+ * A progress notification for one watcher: now, or when it has caught up. A watcher that starts in the future gets none
+ * below its start.
  */
 export function progress(placement: Placement, watcher: Watcher): void {
   if (watcher.state === 'compacted') return;
@@ -37,19 +37,19 @@ export function progress(placement: Placement, watcher: Watcher): void {
   else if (watcher.state !== 'synced') watcher.progressWanted = true;
 }
 
-/** A walk over the watchers of a stream. */
+/** One iteration over the watchers of a stream. */
 interface Round {
   readonly left: Iterator<Watcher>;
   /** Another request has come. Watchers that were visited before it need another round. */
   isAskedAgain: boolean;
 }
 
-/** Requests for all watchers of a stream. There may be very many, so they get their own bookmarks in slices. */
+/** Requests for all watchers of a stream. There may be very many, so they get their own notifications in steps. */
 export class ProgressRequests {
   readonly #placement: Placement;
   readonly #clock: Clock;
   readonly #visitedMax: number;
-  /** In the order of their turns. */
+  /** Served round-robin. */
   readonly #rounds = new Map<WatcherStream, Round>();
   #nextSlice: Timer | undefined = undefined;
 
@@ -59,7 +59,7 @@ export class ProgressRequests {
     this.#visitedMax = visitedMax;
   }
 
-  /** Answers for all watchers of the stream. Returns whether that was possible at once. */
+  /** Responds for all watchers of the stream. Returns whether that was possible at once. */
   progressAll(stream: WatcherStream): boolean {
     const placement = this.#placement;
     if (placement.bookmarksWait) {
@@ -76,7 +76,9 @@ export class ProgressRequests {
     return false;
   }
 
-  /** Bookmarks need not wait any more. Answers the requests that came meanwhile, and goes on with the rounds. */
+  /**
+   * Progress notifications need not wait any more. Handles the requests that came meanwhile, and resumes the rounds.
+   */
   answerAsked(): void {
     const asked = Array.from(this.#placement.askedMeanwhile);
     this.#placement.askedMeanwhile.clear();
@@ -96,7 +98,7 @@ export class ProgressRequests {
     let room = this.#visitedMax;
     for (const [stream, round] of this.#rounds) {
       this.#rounds.delete(stream);
-      // The stream has ended, or has its bookmark for all.
+      // The stream has ended, or has its notification for all watchers.
       if (!stream.progressAwaited) continue;
       for (let next = round.left.next(); next.done !== true; next = round.left.next()) {
         progress(this.#placement, next.value);

@@ -1,4 +1,4 @@
-/** Open watch streams by who reads them: replicas, and users who have signed in. */
+/** Open watch streams by who reads them: replicas, and authenticated users. */
 
 import type { WatcherStream } from './watcher.ts';
 

@@ -8,9 +8,9 @@
  *     cursors       w1 w2                       w3            w4 w5
  *                   [--- window of one pass ---)          [--------] window of the next
  *
- * Passes alternate between two places to begin. One is the cursor of the watcher that has waited longest, so that none
- * waits for ever. The other is near the present, so that a watcher with little to read does not wait for one with much.
- * A watcher that is not done goes to the end of the queue.
+ * Passes alternate between two beginnings. One is the cursor of the watcher that has waited longest, so that none waits
+ * for ever. The other is near the present, so that a watcher with little to read does not wait for one with much. A
+ * watcher that is not done goes to the end of the queue.
  *
  * A window ends at a limit (revisions, bytes, time), when every batch is full, or before a revision with very many
  * events, which has passes of its own (large-revision.ts).
@@ -126,7 +126,7 @@ export class Syncing {
   }
 }
 
-/** Whether there is history for the watcher and room in its stream. If not, it is moved to where it belongs. */
+/** Whether there is history for the watcher and a free slot in its channel. If not, it is moved to where it belongs. */
 function isReady(placement: Placement, watcher: Watcher): boolean {
   if (watcher.minRev > placement.rev) placement.toSynced(watcher);
   else if (watcher.stream.room === 0) placement.toVictim(watcher);

@@ -13,10 +13,7 @@ import type { Watcher } from './watcher.ts';
 import { WatcherBatch } from './watcher-batch.ts';
 import { type Bucket, WatcherGroup } from './watcher-group.ts';
 
-/**
- * Events between two looks at the clock, because a look costs more than a small event. A revision without events counts
- * as one.
- */
+/** Events between two readings of the clock, which costs more than a small event. An empty revision counts as one. */
 const EVENTS_PER_LOOK = 16;
 
 /** Watchers that get the same events. */
@@ -55,7 +52,7 @@ export class SyncWindow {
     this.#group.add(watcher);
   }
 
-  /** Reads from `begin` up to the next long revision. */
+  /** Reads from `begin` up to the next large revision. */
   read(begin: number, isLong: (revision: number) => boolean): void {
     for (let revision = begin; revision < this.end; revision++) {
       if (revision > begin && (this.#isSpent() || isLong(revision))) {
@@ -72,7 +69,7 @@ export class SyncWindow {
   handOver(placement: Placement): void {
     for (const watcher of this.#group) {
       const batch = this.#batches.get(watcher);
-      // The stream has no room after all: the watcher reads this again when there is.
+      // The channel is full after all. The watcher reads this again later.
       if (batch !== undefined && !watcher.send(batch.events, placement.rev)) {
         placement.toVictim(watcher);
         continue;

@@ -1,5 +1,5 @@
 /**
- * A WatchStream: the watchers of one client's stream, and the channel through which they are told.
+ * A WatchStream: the watchers of one client's stream, and the channel that holds their responses.
  *
  *     client --create, cancel, progress--> WatchStream --watch, cancel, progress--> Watchable
  *     client <-------- send loop <--take-- Channel <--------------offer------------ Watchable
@@ -44,13 +44,13 @@ export class WatchStream implements WatcherStream {
   #nextId = 0;
   #closed = false;
   /**
-   * The revision of the queued bookmark for all watchers, 0 if none is queued, and how many more were asked for since.
+   * The revision of the queued progress notification for all watchers, or 0, and how many more were requested since.
    */
   #bookmarkRev = 0;
   #progressMore = 0;
   #refusedBytes = 0;
 
-  // The next fields are kept by the store (placement.ts, progress.ts).
+  // The next fields are kept by the store (watcher-states.ts, progress.ts).
   #victims: LinkedList<Watcher> | undefined = undefined;
   unsentBytes = 0;
   behind = 0;
@@ -93,8 +93,8 @@ export class WatchStream implements WatcherStream {
   }
 
   /**
-   * Ends all watchers, over several turns if there are many. What is queued can still be taken, because the client
-   * asked for it before it half-closed the stream.
+   * Ends all watchers, in steps if there are many. What is queued can still be taken, because the client requested it
+   * before it half-closed the stream.
    */
   finish(): void {
     if (this.#closed) return;
@@ -110,20 +110,22 @@ export class WatchStream implements WatcherStream {
     this.#dropped(this.#channel.clear());
   }
 
-  /** The newest revision that watchers have been told of. */
+  /** The newest revision that watchers were notified of. */
   rev(): number {
     return this.#watchable.rev();
   }
 
-  /** Asks for a bookmark for one watcher, sent once it is synced. Does nothing if there is no such watcher. */
+  /**
+   * Requests a progress notification for one watcher, sent once it is synced. Does nothing if there is no such watcher.
+   */
   requestProgress(id: number): void {
     const watcher = this.#watchers.get(id);
     if (watcher !== undefined) this.#watchable.progress(watcher);
   }
 
   /**
-   * Asks for a bookmark for all watchers, sent once all are synced. Until then each synced watcher gets its own.
-   * Requests that wait share the answer.
+   * Requests a progress notification for all watchers, sent once all are synced. Until then each synced watcher gets
+   * its own. Requests that wait share the response.
    */
   requestProgressAll(): void {
     if (this.#closed) return;
@@ -223,8 +225,8 @@ export class WatchStream implements WatcherStream {
   }
 
   /**
-   * Takes back a queued bookmark for all when a watcher joins for which it is not true. The client would read the
-   * creation first and take the bookmark for the new watcher, too. It gets another bookmark later.
+   * Recalls the queued progress notification for all when a watcher joins for which it is not true. The client would
+   * read the creation first, and apply the notification to the new watcher too. It gets another one later.
    */
   #recallBookmark(): void {
     if (this.#bookmarkRev === 0) return;
@@ -233,7 +235,7 @@ export class WatchStream implements WatcherStream {
     this.#watchable.progressAll(this);
   }
 
-  /** A progress request that came while a bookmark was queued gets an answer of its own, with the revision of now. */
+  /** A progress request that came while a notification was queued gets its own, with the current revision. */
   #bookmarkTaken(): void {
     const rev = this.#bookmarkRev;
     this.#bookmarkRev = 0;

@@ -1,14 +1,14 @@
 /**
- * The store as something that can be watched. It hears of every revision that is applied and tells the watchers.
+ * etcd's watchableStore: it is notified of every revision that is applied, and passes the events to the watchers.
  *
  *     machine.apply -> notify(rev, events) --+--> synced watchers: at once, into their stream's channel
- *                                            |      no room -> victim -> moveVictims, when there is
+ *                                            |      channel full -> victim -> moveVictims, when it has drained
  *     history -------> syncWatchers ---------+--> unsynced watchers: in batches, until they are synced
  *
- * A revision with more watchers or events than one turn has time for is told in slices. The applier waits for the
- * last slice, and so do bookmarks that are asked for meanwhile.
+ * A revision with very many watchers or events is notified in steps. The applier waits for the last step, and so do
+ * progress requests that arrive meanwhile.
  *
- * Nothing here waits for a client. A slow client costs its own stream's channel and a look now and then.
+ * Nothing here waits for a client. Backpressure from a slow client ends at its own channel (channel.ts).
  */
 
 import {
@@ -58,21 +58,21 @@ export interface SendTurns {
   readonly wanted: number;
 }
 
-/** Some watchers have not been told of the last revisions yet. */
+/** A notification that takes several steps. */
 interface Unfinished {
   readonly steps: Steps<void>;
   done: (() => void) | undefined;
-  /** The timer of the next slice. */
+  /** The timer of the next step. */
   timer: Timer;
 }
 
 export class WatchableStore implements Watchable {
   readonly limits: WatchLimits;
-  /** Added to by whoever sends. */
+  /** The sender records these. */
   readonly delays: WatchLatencies = new WatchLatencies();
-  /** Asked by whoever applies. */
+  /** The applier consults this. */
   readonly pace: Pace;
-  /** Set by whoever sends. */
+  /** The sender sets this. */
   sendTurns: SendTurns = { given: 0, wanted: 0 };
   readonly #history: History;
   readonly #clock: Clock;
@@ -162,14 +162,15 @@ export class WatchableStore implements Watchable {
     return false;
   }
 
-  /** Calls `done` once every watcher has been told of the last revision. For use after notify has returned false. */
+  /** Calls `done` once the last revision is notified. For use after notify has returned false. */
   afterNotified(done: () => void): void {
     if (this.#unfinished === undefined) done();
     else this.#unfinished.done = done;
   }
 
   /**
-   * A snapshot has replaced the history, with revisions that notify was not called for. Watchers read what they missed.
+   * A snapshot has replaced the history, with revisions that notify was not called for. Watchers read them from
+   * history.
    */
   restore(): void {
     this.#syncing.abandon();
@@ -181,7 +182,7 @@ export class WatchableStore implements Watchable {
     if (!isMoving) this.#moveOutdated();
   }
 
-  /** Runs one pass over the unsynced watchers. Returns how many got further. The loop calls it. */
+  /** Runs one pass over the unsynced watchers. Returns how many it served. The loop calls it. */
   syncWatchers(): number {
     const served = this.#syncing.pass();
     this.#victimLoop.wake();
@@ -205,7 +206,10 @@ export class WatchableStore implements Watchable {
     return describeWatchers(this.#placement, this.#clock.now(), limit);
   }
 
-  /** Up to `limit` watchers, those first that have been behind for the longest; of one user, if he is given. */
+  /**
+   * Up to `limit` watchers, those first that have been behind for the longest; optionally only those of a user or a
+   * key.
+   */
   slowest(limit: number, user?: string, key?: Key): WatcherDescription[] {
     const streams = user === undefined ? undefined : this.#streams.ofUser(user);
     return describeSlowest(this.#placement, this.#clock.now(), limit, { streams, key });
@@ -236,7 +240,7 @@ export class WatchableStore implements Watchable {
   }
 
   #settled(): void {
-    // Before the requests that were waiting already, so that one bookmark answers both.
+    // Before the requests that were waiting already, so that one progress notification serves both.
     this.#requests.answerAsked();
     this.#told();
   }

@@ -6,7 +6,7 @@
  *     history   5: a   6: b   7: a, a'   8: a        a batch of at most two revisions for a watcher of [a, b):
  *                                                    events 5: a, 7: a, 7: a'     moreRev 8
  *
- * `moreRev` is the first revision that did not fit; the watcher goes on from there. It is undefined if everything
+ * `moreRev` is the first revision that did not fit; the watcher continues from there. It is undefined if everything
  * fitted.
  */
 

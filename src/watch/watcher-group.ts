@@ -76,7 +76,7 @@ export class WatcherGroup implements Iterable<Watcher> {
     this.#queue.remove(watcher);
     const bucket = this.#bucket(watcher);
     assert(bucket !== undefined && bucket[watcher.slot] === watcher, () => `watcher ${watcher.id} has lost its bucket`);
-    // The last watcher of the bucket takes its place.
+    // The last watcher of the bucket takes its slot.
     const last = bucket.pop();
     if (last !== undefined && last !== watcher) {
       bucket[watcher.slot] = last;

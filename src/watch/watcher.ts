@@ -1,18 +1,18 @@
 /**
- * A watcher: one range of keys, and how far it has been told.
+ * A watcher: one range of keys, and its position in the history.
  *
- * `minRev` is its cursor: the first revision that it may still have to be told of. Its state says how it gets further.
- * Only placement.ts changes the state.
+ * `minRev` is its cursor: the first revision that it may still need. Its state says how it gets events. Only
+ * watcher-states.ts changes the state.
  *
- *     synced     has been told of everything up to the store's revision, and hears of each apply at once. A cursor
- *                beyond the next revision is a start in the future: nothing below it is told
+ *     synced     has everything up to the store's revision, and is notified of each apply. A cursor beyond the next
+ *                revision is a start in the future: nothing below it is delivered
  *     unsynced   is behind, and gets history in batches
- *     victim     its stream had no room, and it waits for that. It may keep the batch that did not fit (`unsent`)
+ *     victim     waits because its channel was full. It may keep the batch that did not fit (`unsent`)
  *     compacted  its cursor is in history that is gone. Its cancellation is queued or sent
- *     gone       is cancelled, or not placed yet
+ *     gone       is cancelled, or not added yet
  *
- * There may be a million watchers. So they have no closures and no collections of their own, and links instead of
- * places in sets.
+ * There may be a million watchers. So they have no closures and no collections of their own, and are linked into
+ * intrusive lists instead of sets.
  */
 
 import type { Key } from '../base/index.ts';
@@ -26,7 +26,7 @@ export interface WatcherOptions {
   /** Filters: leave out puts, leave out deletes. */
   readonly noPut: boolean;
   readonly noDelete: boolean;
-  /** Each event carries the pair before it. */
+  /** Each event carries the previous KeyValue. */
   readonly prevKv: boolean;
   /** Large responses may be split. The store does not use it. */
   readonly fragment: boolean;
@@ -37,7 +37,7 @@ export interface WatchReader {
   /** The client's address, for `/debug/watchers`. */
   readonly peer: string;
   readonly user: string;
-  /** How a replica introduces itself; undefined for any other client. */
+  /** What a replica reports about itself; undefined for any other client. */
   readonly replica?: string | undefined;
   /** Called when the empty channel gets its first response, from within the call that put it there. */
   readable(): void;
@@ -47,7 +47,7 @@ export interface WatchReader {
 export interface WatcherStream {
   readonly reader: WatchReader;
   watchers(): Iterable<Watcher>;
-  /** The watchers that wait for room, the longest waiting first. */
+  /** The watchers that wait for the channel to drain, the longest waiting first. */
   readonly victims: LinkedList<Watcher>;
   /** Bytes of the batches that its victims keep. */
   unsentBytes: number;
@@ -55,11 +55,11 @@ export interface WatcherStream {
   behind: number;
   /** A progress request waits until all watchers are synced. */
   progressAwaited: boolean;
-  /** How many more small responses with events the channel would take. */
+  /** How many more small responses with events the channel would accept. */
   readonly room: number;
   /**
-   * Whether the channel would take the response that it rejected last. Until then, a victim without a batch would read
-   * its events again and again for nothing.
+   * Whether the channel would accept the response that it rejected last. Until then, a victim without a batch would
+   * read its events again and again for nothing.
    */
   readonly takesRefused: boolean;
   /** Bytes of the events that wait in the channel for one watcher. */
@@ -69,16 +69,16 @@ export interface WatcherStream {
   /** Whether a watcher starts after `revision`, the next one of the store. */
   anyStartsAfter(revision: number): boolean;
   /**
-   * Queues a response with events. Returns false if there is no room. A closed stream accepts everything and sends
+   * Queues a response with events. Returns false if the channel is full. A closed stream accepts everything and sends
    * nothing: its watchers are about to be removed.
    */
   offer(watcher: Watcher, events: EventList, revision: number): boolean;
   /**
-   * Queues a bookmark for one watcher, unless one is queued already. That one is enough: it was sent by the clock, or a
-   * bookmark for all follows.
+   * Queues a progress notification for one watcher, unless one is queued already. That one is enough: it is a periodic
+   * one, or one for all watchers follows.
    */
   bookmark(watcher: Watcher, revision: number): void;
-  /** Queues a bookmark for all watchers, unless one is queued: a second one could not be recalled. */
+  /** Queues a progress notification for all watchers. None may be queued: a second one could not be recalled. */
   bookmarkAll(revision: number): void;
   /** Queues the cancellation of a watcher whose history is gone. Its id is free once the response has been taken. */
   announceCompaction(watcher: Watcher, compactRevision: number): void;
@@ -107,10 +107,10 @@ export class Watcher {
   state: WatcherState = 'gone';
   /** When it fell behind (Clock.now, whole milliseconds); 0 while it is not behind. */
   behindSince = 0;
-  /** The batch that a victim could not send: everything below minRev that it has not been told of. */
+  /** The batch that a victim could not send: everything below minRev that it has not received. */
   unsent: EventList | undefined = undefined;
 
-  // Its group, its place in the bucket of its range there, and its neighbours in the list that it is in.
+  // Its group, its slot in the bucket of its range there, and its neighbours in the list that it is in.
   group: { delete(watcher: Watcher): void } | undefined = undefined;
   slot = 0;
   next: Watcher | undefined = undefined;
@@ -175,7 +175,7 @@ export class Watcher {
     this.#set(RESTORE, on);
   }
 
-  /** A bookmark was asked for; it is sent when the watcher is synced. */
+  /** A progress notification was requested. It is sent when the watcher is synced. */
   get progressWanted(): boolean {
     return (this.#flags & PROGRESS_WANTED) !== 0;
   }
@@ -184,7 +184,7 @@ export class Watcher {
     this.#set(PROGRESS_WANTED, on);
   }
 
-  /** A bookmark for this watcher is in the channel. There is never a second one. */
+  /** A progress notification for this watcher is in the channel. There is never a second one. */
   get bookmarkQueued(): boolean {
     return (this.#flags & BOOKMARK_QUEUED) !== 0;
   }
@@ -200,13 +200,13 @@ export class Watcher {
 
   /**
    * Puts events of its range into the channel, without waiting. `revision` becomes header.revision of the response.
-   * Returns false if there is no room; then nothing has changed. If the filters leave no event, it sends nothing and
+   * Returns false if the channel is full; then nothing has changed. If the filters leave no event, it sends nothing and
    * returns true.
    */
   send(events: EventList, revision: number): boolean {
     const wanted = this.wanted(events);
     if (wanted.count === 0) return true;
-    // Even if there is no room: a compaction may take the pairs before there is.
+    // Even if the channel is full: a compaction may remove the previous values before it drains.
     if (this.prevKv) wanted.fetchPrevious();
     return this.stream.offer(this, wanted, revision);
   }

@@ -2,9 +2,9 @@
 
 import type { Duplex } from 'node:stream';
 
-/** How long a client may read its last message before its connection is cut. */
+/** How long a client may read its last message before its connection is destroyed. */
 const LAST_WORDS_MS = 250;
-/** Connections that are cut in one turn of the event loop. */
+/** Connections that are destroyed in one event-loop iteration. */
 const CUT_PER_TURN = 100;
 
 export class Connections {
@@ -16,7 +16,7 @@ export class Connections {
     return this.#open.size;
   }
 
-  /** Returns false if the server is closing; then the connection has been cut off. */
+  /** Returns false if the server is closing; then the connection was destroyed. */
   add(connection: Duplex): boolean {
     if (this.#closing || connection.destroyed) {
       connection.destroy();
@@ -39,7 +39,7 @@ export class Connections {
 
   /**
    * Takes no more connections and waits until all are closed. After `graceMs` it calls `overdue` for those that are
-   * left, and cuts them off soon after.
+   * left, and destroys them soon after.
    */
   close(graceMs: number, overdue: () => void = () => undefined): Promise<void> {
     this.#closing = true;

@@ -1,10 +1,10 @@
 /**
- * The memory that all clients of a port make this process hold: answers that they do not read, and requests whose rest
- * does not come. Limits for each connection cannot bound it, because there may be thousands, and a limit meant for the
- * worst client would cut off a good one that reads a single large answer. So all share one limit. When it is exceeded,
- * the client with the most bytes is sent away.
+ * The memory that all clients of a port make this process hold: responses that they do not read, and requests whose
+ * rest does not come. Limits for each connection cannot bound it, because there may be thousands, and a limit meant for
+ * the worst client would disconnect a good one that reads a single large response. So all share one limit. When it is
+ * exceeded, the client with the most bytes is evicted.
  *
- *     a 3 MB, b 900 MB, c 120 MB; c is given 10 MB more, and 1 GB is the limit: b is sent away
+ *     a 3 MB, b 900 MB, c 120 MB; c is given 10 MB more, and 1 GB is the limit: b is evicted
  */
 
 import { totalmem } from 'node:os';
@@ -27,7 +27,7 @@ export class HeldBytes {
   }
 
   /**
-   * Begins to count for one client. `sendAway` is called once if it must go: soon, but not within a call of this class.
+   * Begins to count for one client. `evict` is called once if it must go: soon, but not within a call of this class.
    */
   open(sendAway: () => void): Holder {
     const holder = new Holder(
@@ -45,7 +45,7 @@ export class HeldBytes {
     while (this.#bytes > this.#bytesMax && this.#holders.size > 0) this.#sendAwayLargest();
   }
 
-  /** Looks at all clients. That happens once for each client that is sent away, so it is rare. */
+  /** Scans all clients. That happens once for each client that is evicted, so it is rare. */
   #sendAwayLargest(): void {
     let largest: Holder | undefined;
     for (const holder of this.#holders) if (holder.bytes > (largest?.bytes ?? -1)) largest = holder;

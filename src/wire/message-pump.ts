@@ -21,7 +21,7 @@ export interface PumpTarget extends Pick<SendStream, 'write' | 'end'> {
 
 export class MessagePump {
   readonly #target: PumpTarget;
-  /** Few: the handler has been told to wait. */
+  /** Few: the handler is under backpressure. */
   readonly #waiting = new Fifo<Message>();
   #status: CallStatus | undefined;
   #isBusy = false;

@@ -12,11 +12,11 @@ export interface MethodObserver {
   received(bytes: number): void;
   /** A message was handed over for sending. */
   sent(bytes: number): void;
-  /** A call is over: answered, ended or cancelled. Once for each call that started. */
+  /** A call is over: completed or cancelled. Once for each call that started. */
   handled(status: Status, seconds: number): void;
 }
 
-/** Asked once for each method when the server is made. */
+/** Called once for each method when the server is made. */
 export type CallObserver = (method: string, kind: Method['kind']) => MethodObserver;
 
 /** Observes nothing. */

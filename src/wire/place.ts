@@ -1,4 +1,4 @@
-/** A place where a port listens: an address, or a Unix socket, which is a file. */
+/** Listening on a TCP address or on a Unix socket, which is a file. */
 
 import { once } from 'node:events';
 import { lstat, unlink } from 'node:fs/promises';
@@ -20,7 +20,7 @@ const [MAJOR = 0, MINOR = 0] = process.versions.node.split('.').map(Number);
 /** Earlier versions of Node ignore the option without an error. */
 const CAN_SHARE = MAJOR > 23 || (MAJOR === 23 && MINOR >= 1) || (MAJOR === 22 && MINOR >= 12);
 
-/** Resolves to the port; 0 for a Unix socket. Rejects if the place is not available. */
+/** Resolves to the port; 0 for a Unix socket. Rejects if the address is not available. */
 export async function listenAt(server: Server, place: Place): Promise<number> {
   if ('held' in place) server.listen(place.held);
   else await listenAgain(server, place);
@@ -37,7 +37,7 @@ async function listenAgain(server: Server, place: Exclude<Place, { readonly held
 
 /**
  * Reserves a free port for a server that is started later, so that its port is known before. Until then connections are
- * cut off. To be closed if it is not used.
+ * closed. To be closed if it is not used.
  */
 export async function holdPort(host: string): Promise<{ readonly port: number; readonly held: Server }> {
   const held = createServer((socket) => socket.destroy());
@@ -45,7 +45,7 @@ export async function holdPort(host: string): Promise<{ readonly port: number; r
 }
 
 /**
- * Removes the socket file of a process that was killed. It stays if a server answers there, or if it is not a socket.
+ * Removes the socket file of a process that was killed. It stays if a server listens there, or if it is not a socket.
  */
 async function removeLeftOver(path: string): Promise<void> {
   const isSocket = await lstat(path).then(

@@ -1,16 +1,16 @@
 /**
  * One port for gRPC and HTTP/1. An HTTP/2 client that knows what it talks to begins with a preface that HTTP/1 leaves
- * unused (RFC 9113, section 3.4), so the first bytes tell the two apart:
+ * unused (RFC 9113, section 3.4), so the first bytes distinguish the two:
  *
  *     PRI * HTTP/2.0\r\n...     gRPC
  *     GET /health HTTP/1.1      HTTP/1, from the first byte that differs
- *     (nothing, for 10 s)       cut off
+ *     (nothing, for 10 s)       closed
  *
  * Everything else goes to HTTP/1, which rejects it in words that a person can read.
  *
  * The port waits for no more bytes than the preface has, and puts back what it has read. On a TLS port the handshake
- * comes first (tls/acceptor.ts), and the decrypted bytes are looked at: a client that agreed on `h2` begins with the
- * preface as well. A port may take TLS and plain text; the first byte tells them apart.
+ * comes first (tls/acceptor.ts), and the decrypted bytes are examined: a client that agreed on `h2` begins with the
+ * preface as well. A port may take TLS and plain text; the first byte distinguishes them.
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
@@ -23,7 +23,7 @@ import { listenAt, type Place } from './place.ts';
 /** How long a client may take to show which protocol it speaks. */
 export const SNIFF_MS_MAX = 10_000;
 
-/** After this silence, TCP asks whether the other end is still there. */
+/** After this silence, TCP sends keepalive probes. */
 const TCP_KEEPALIVE_MS = 30_000;
 
 export interface PortMuxOptions {
@@ -34,9 +34,9 @@ export interface PortMuxOptions {
   readonly tls?: TlsPolicy | undefined;
   /** Whether a TLS port takes plain text as well. */
   readonly takesPlain?: boolean | undefined;
-  /** Whether a TLS client that offers both protocols gets HTTP/2. True if `grpc` answers plain HTTP as well. */
+  /** Whether a TLS client that offers both protocols gets HTTP/2. True if `grpc` serves plain HTTP as well. */
   readonly prefersHttp2?: boolean;
-  /** Connections that may be open at a time; further ones are cut off. */
+  /** Connections that may be open at a time; further ones are closed. */
   readonly connectionsMax?: number | undefined;
   /** Called for each connection that is rejected: too many, TLS on one end only, or not allowed. */
   readonly onRejected?: OnRejected | undefined;
@@ -46,7 +46,7 @@ export class PortMux {
   readonly #options: PortMuxOptions;
   readonly #server: Server;
   readonly #protocols: readonly string[];
-  /** One for all connections, except on a Unix socket: see #doorFor. */
+  /** One for all connections, except on a Unix socket: see #acceptorFor. */
   readonly #doors = new Set<TlsAcceptor>();
   readonly #onRejected: OnRejected;
   /** Connections that have not shown their protocol yet. */
@@ -78,14 +78,13 @@ export class PortMux {
     return this.listenAt({ host, port });
   }
 
-  /** Rejects if the place is not available. */
+  /** Rejects if the address is not available. */
   async listenAt(place: Place): Promise<{ readonly port: number }> {
     return { port: await listenAt(this.#server, place) };
   }
 
   /**
-   * Takes no more connections, and cuts off those that have not shown their protocol. The others belong to their
-   * servers.
+   * Takes no more connections, and closes those that have not shown their protocol. The others belong to their servers.
    */
   async close(): Promise<void> {
     this.#server.close();
@@ -121,7 +120,7 @@ export class PortMux {
       if (!seen.subarray(0, length).equals(PREFACE.subarray(0, length))) handTo(this.#options.http);
       else if (length === PREFACE.length) handTo(this.#options.grpc);
     };
-    // A client that ends here has asked for nothing.
+    // A client that ends here has sent no request.
     const onEnd = (): void => void socket.destroy();
     const release = (): void => {
       clearTimeout(timer);
@@ -141,8 +140,8 @@ export class PortMux {
   }
 
   /**
-   * The TLS door tells connections apart by their addresses, and on a Unix socket all have the same. So each gets a
-   * door of its own there, which costs a millisecond.
+   * The TLS acceptor identifies connections by their addresses, and on a Unix socket all have the same. So each gets
+   * its own acceptor there, which costs a millisecond.
    */
   #doorFor(socket: Socket, tls: TlsPolicy): TlsAcceptor {
     const isUnix = socket.remoteAddress === undefined;

@@ -1,15 +1,15 @@
 /**
  * The interface between the services (rpc/) and the gRPC server below them. Services know calls, bytes and
- * back-pressure, not the library or the protocol. native/ and grpc-js/ implement it.
+ * backpressure, not the library or the protocol. native/ and grpc-js/ implement it.
  *
- * Messages are bytes in both directions, without gRPC's five-byte prefix. An answer may be a list of pieces, which are
+ * Messages are bytes in both directions, without gRPC's five-byte prefix. A response may be a list of chunks, which are
  * sent as one message, so that bytes which are already encoded need not be copied.
  */
 
 import type { Bytes, Status } from '../base/index.ts';
 import type { EncodedMessage } from '../codec/index.ts';
 
-/** One message: bytes, pieces of it in order, or a StreamedMessage. Do not change it after handing it over. */
+/** One message: bytes, chunks of it in order, or a StreamedMessage. Do not change it after handing it over. */
 export type Message = EncodedMessage;
 
 /** How a call ended. `message` is what the client sees as grpc-message. */
@@ -29,7 +29,7 @@ export interface CallContext {
   readonly commonName: string | undefined;
   /**
    * Whether the call has ended without its handler: cancelled, past its deadline, broken, or its connection lost. The
-   * answer is not needed then.
+   * response is not needed then.
    */
   readonly cancelled: boolean;
   /** Calls `listener` once when the call becomes cancelled. If it already is, soon, but not within this call. */
@@ -42,7 +42,7 @@ export interface CallContext {
 }
 
 /**
- * Answers one request. Throws (or rejects with) a RequestError for a status of the table. Any other error becomes
+ * Handles a unary call. Throws (or rejects with) a RequestError for a status of the table. Any other error becomes
  * Internal and is logged.
  */
 export type UnaryHandler = (request: Bytes, call: CallContext) => Message | Promise<Message>;
@@ -69,16 +69,16 @@ export interface DuplexStream extends SendStream {
   /** Stops delivering messages (the client is held back by flow control) until resume. */
   pause(): void;
   resume(): void;
-  /** Ends the call as if a listener had thrown `error`. For work in turns of the handler's own. */
+  /** Ends the call as if a listener had thrown `error`. For work that the handler has scheduled itself. */
   fail(error: unknown): void;
 }
 
-/** Answers one request with a stream of messages. */
+/** Handles a server-streaming call. */
 export type ServerStreamHandler = (request: Bytes, stream: SendStream, call: CallContext) => void | Promise<void>;
 
 /**
- * Handles a conversation. If it or a listener throws, the call ends as with a UnaryHandler. If it returns a promise, a
- * rejection counts as well.
+ * Handles a bidirectional stream. If it or a listener throws, the call ends as with a UnaryHandler. If it returns a
+ * promise, a rejection counts as well.
  */
 export type DuplexHandler = (stream: DuplexStream, call: CallContext) => void | Promise<void>;
 
@@ -87,5 +87,5 @@ export type Method =
   | { readonly kind: 'serverStream'; readonly handler: ServerStreamHandler }
   | { readonly kind: 'duplex'; readonly handler: DuplexHandler };
 
-/** All methods by full name: '/package.Service/Method'. Others are answered Unimplemented. */
+/** All methods by full name: '/package.Service/Method'. Others return Unimplemented. */
 export type Methods = ReadonlyMap<string, Method>;

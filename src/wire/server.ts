@@ -11,18 +11,18 @@ import type { CallObserver } from './observer.ts';
 import type { Methods } from './port.ts';
 
 export interface GrpcLimits {
-  /** The largest message from a client. A larger one is answered ResourceExhausted. */
+  /** The largest message from a client. A larger one gets ResourceExhausted. */
   readonly requestBytesMax: number;
   /** Open calls on one connection. Clients hold back the rest. */
   readonly streamsMax: number;
-  /** How long a connection may be silent before it gets a PING, and how long the answer may take. */
+  /** How long a connection may be silent before it gets a PING, and how long the acknowledgement may take. */
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** A client that sends PINGs more often than this is sent away, by servers that support it. */
+  /** A client that sends PINGs more often than this is disconnected, by servers that support it. */
   readonly clientPingMinMs: number;
 }
 
-/** Answers a request that is not gRPC, unless that needs HTTP/1. Never rejects. `url` is the path with its query. */
+/** Serves a request that is not gRPC, unless that needs HTTP/1. Never rejects. `url` is the path with its query. */
 export type ServeHttp = (method: string, url: string) => Promise<HttpResponse | 'http1Only'>;
 
 export interface GrpcServerOptions extends GrpcLimits {
@@ -41,10 +41,9 @@ export interface GrpcServer {
   /** Takes over a connection. Bytes that were read from it must have been put back. */
   accept(socket: Duplex): void;
   /**
-   * Asks the clients to go and finishes the calls under way. Conversations have no end of their own: they are over when
-   * everything that was asked in them is answered. Their handlers hear a half-close, and their clients that the server
-   * has stopped. After `graceMs` the rest gets the same status and is cut off. Resolves when every connection is
-   * closed.
+   * Graceful shutdown: sends GOAWAY and finishes the calls in flight. Bidirectional streams end when all their requests
+   * have a response: their handlers see a half-close, and their clients the status "server stopped". After `graceMs`
+   * the remaining calls get the same status and are aborted. Resolves when every connection is closed.
    */
   close(graceMs: number): Promise<void>;
 }

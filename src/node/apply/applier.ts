@@ -5,13 +5,15 @@
  *                       -> backend.commit: their writes and the applied index, in one batch
  *                       -> the proposals that waited for them, the reads that waited for the index
  *
- * A revision may have more watchers than can be told in one turn. Then the slice ends, and the next one waits until
- * all watchers are told. It also waits while too many events are still to be sent (watch/pace.ts).
+ * Between slices the applier is subject to backpressure. It waits until all watchers are notified of a revision that
+ * takes several steps, while the backend is behind, and while too many events are still to be sent
+ * (watch/backpressure.ts).
  *
- * An entry that takes longer than a turn (deleting a hundred thousand keys) is applied alone, in steps. Others read the
- * store as it was before the entry, and nothing is written to the disk until the entry is complete.
+ * An entry that takes longer than a slice (deleting a hundred thousand keys) is applied alone, in steps. Others read
+ * the store as it was before the entry, and the applied index advances only when it is complete.
  *
- * Outcomes are reported only after the slice's batch is closed, so a client that hears of a write also finds it.
+ * Outcomes are reported only after the slice's batch is closed, so a client that gets the response to a write can also
+ * read it.
  */
 
 import { type Clock, type Failpoints, InvariantError, SLICE_MS } from '../../base/index.ts';
@@ -27,7 +29,7 @@ import { IndexWaiters } from '../read/index-waiters.ts';
 import type { AppliedState } from './applied-state.ts';
 import { machineRequest } from './machine-request.ts';
 
-/** Answering comes after a slice and is not timed. This limit bounds it. */
+/** Responses are sent after a slice, outside of its time limit. This bounds their number. */
 const SLICE_ENTRIES_MAX = 256;
 
 export interface ApplierOptions {
@@ -37,7 +39,7 @@ export interface ApplierOptions {
   readonly pace: Pick<Pace, 'shouldWait' | 'onceSent'>;
   /** May have decoded an entry's request already, and receives its outcome. */
   readonly proposals: Pick<Proposer, 'own' | 'settle'>;
-  /** Starts the removal that a compaction asks for; resolves when it is done. */
+  /** Starts the removal that a compaction requests; resolves when it is done. */
   readonly compact: (job: CompactionJob) => Promise<void>;
   /** One entry was applied. */
   readonly observe: (request: MachineRequest, seconds: number, ok: boolean) => void;
@@ -71,11 +73,11 @@ export class Applier {
   #running = false;
   /** The applier has failed or was stopped. */
   #isOver = false;
-  /** The entry that is applied in steps: under way, or the next one. */
+  /** The entry that is applied in steps: in progress, or the next one. */
   #long: LongEntry | undefined;
   /** The long entry has begun: the backend's open batch holds a part of it. */
   #isMidEntry = false;
-  /** Whether all watchers have been told of the last entry. */
+  /** Whether all watchers were notified of the last entry. */
   #allNotified = true;
   /** When the slice's latest entry was applied. The clock is read once for each entry. */
   #now = 0;
@@ -130,7 +132,7 @@ export class Applier {
 
   /**
    * Closes the batch of writes made outside of an entry (a slice of a compaction), at the current applied index. While
-   * a long entry is under way, this happens at its end.
+   * a long entry is in progress, this happens at its end.
    */
   commit(): void {
     if (this.#isMidEntry) return;
@@ -159,7 +161,7 @@ export class Applier {
     }
   }
 
-  /** What the next slice waits for: room in the store, events that are still to be sent, or the next turn. */
+  /** What the next slice waits for: the backend, events that are still to be sent, or the event loop. */
   #pause(): Promise<void> | undefined {
     const { clock, state, pace } = this.#options;
     const pressure = state.backend.pressure();
@@ -170,8 +172,7 @@ export class Applier {
   }
 
   /**
-   * Waits for the store, but stops waiting when a snapshot replaces it: a store whose disk is full may never have room
-   * again.
+   * Waits for the store, but stops waiting when a snapshot replaces it: a store whose disk is full may never catch up.
    */
   async #unlessReplaced(waiting: Promise<void>): Promise<void> {
     const replaced = new Promise<void>((resolve) => {
@@ -310,8 +311,8 @@ export class Applier {
 }
 
 /**
- * The entry's request, and the id of its proposal. An entry that cannot be decoded asks for nothing, on every member
- * alike: proposer.ts keeps such requests out of the log, but one that got in must not end all members.
+ * The entry's request, and the id of its proposal. An entry that cannot be decoded is a no-op, on every member alike:
+ * proposer.ts keeps such requests out of the log, but one that got in must not end all members.
  */
 function requestOf(entry: Entry): Asked | undefined {
   if (entry.kind === 'configuration') {

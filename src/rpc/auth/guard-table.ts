@@ -2,7 +2,7 @@
  * Who may call each method. A test checks that every method of METHOD_TABLE has its line here.
  *
  *     open      anybody
- *     user      any signed-in user
+ *     user      any authenticated user
  *     admin     a user with role root
  *     request   depends on the keys, the lease or the user in the request
  *

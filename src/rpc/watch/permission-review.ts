@@ -1,8 +1,8 @@
 /**
  * Has every watch stream check its watchers after a change of users, roles or permissions. There may be a million
- * streams, so they are visited in turns. A stream that has something to send before it was visited checks first:
+ * streams, so they are visited in time slices. A stream that has something to send before it was visited checks first:
  *
- *     change 7    stream a checks   stream b checks | next turn: stream c checks ...
+ *     change 7    stream a checks   stream b checks | next slice: stream c checks ...
  *     stream z has an event: it has seen change 6, so it checks, and then sends
  */
 

@@ -1,6 +1,6 @@
 /**
  * Finds the watchers that are due for a progress notification: those with progress_notify that were sent no event since
- * the last tick. An event already tells how far the watcher is.
+ * the last tick. An event already shows the watcher's progress.
  *
  * The interval is stretched by up to a tenth, once for each stream, so that streams which began together do not stay in
  * step.
@@ -19,7 +19,7 @@ export class ProgressTicker {
   readonly #due: (watchId: number) => void;
   /**
    * By watcher: whether it was sent no event since the last tick. True for a new watcher. Undefined while no watcher
-   * asks for progress.
+   * has progress_notify.
    */
   #quiet: Map<number, boolean> | undefined = undefined;
   #timer: Timer | undefined = undefined;

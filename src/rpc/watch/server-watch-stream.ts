@@ -1,5 +1,5 @@
 /**
- * One client's watch stream, between the wire and a WatchStream.
+ * etcd's serverWatchStream: one client's watch stream, between the wire and a WatchStream.
  *
  *     wire --onMessage--> recvLoop --create, cancel, progress--> WatchStream
  *                            |                                       |
@@ -11,9 +11,11 @@
  * the moment the watcher exists, so its events never come first. When a watcher is cancelled, its queued events are
  * dropped before `canceled` is sent.
  *
- * - A client that does not read: the wire is full, the channel fills up, and its watchers become victims.
- * - A client that asks faster than it reads: ctrlStream fills up, and the stream is not read until it is empty.
- * - Clients that ask more than fits into a turn: each waits with one request, and is not read meanwhile.
+ * Backpressure:
+ *
+ * - If a client does not read, write() returns false, the channel fills up, and the watchers become victims.
+ * - If a client sends requests faster than it reads, ctrlStream fills up, and the stream is paused until it is empty.
+ * - If the time slice for requests is over, each stream waits with one request, and is paused meanwhile.
  */
 
 import { type Bytes, ERRORS, rangeOf, STEP_BYTES, STEP_ITEMS, Status } from '../../base/index.ts';
@@ -41,13 +43,13 @@ import type { Sending, Sent } from './send-loops.ts';
 import type { Permit } from './watch-authorizer.ts';
 import type { WatchService } from './watch-service.ts';
 
-/** Answers that may wait in ctrlStream. At this number the stream is not read. */
+/** Responses that may wait in ctrlStream. At this number the stream is not read. */
 export const CONTROL_RESPONSES_MAX = 16;
 
-/** A stream sends at most this many messages, or bytes, before the others get their turn. */
+/** A stream sends at most this many messages, or STEP_BYTES, before the next stream is served. */
 const SHARE_MESSAGES_MAX = 256;
 
-/** With this a replica introduces itself when it opens its watch. */
+/** The metadata in which a replica describes itself when it opens its watch. */
 export const REPLICA_METADATA = 'watchraft-replica';
 const INTRODUCTION_MAX = 1000;
 
@@ -64,7 +66,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   readonly #call: CallContext;
   readonly #watchStream: WatchStream;
   readonly #permit: Permit;
-  /** Created with the first watcher that asks for progress_notify. */
+  /** Created with the first watcher with progress_notify. */
   #progress: ProgressTicker | undefined;
   /** Undefined while empty. */
   #ctrlStream: Message[] | undefined;
@@ -80,7 +82,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   /** The change of permissions since which the watchers have been checked, or are under review. */
   #reviewed: number;
   #isScheduled = false;
-  /** The client sends no more requests: queued answers are sent, then the call ends. */
+  /** The client sends no more requests: queued responses are sent, then the call ends. */
   #isHalfClosed = false;
   #isEnded = false;
 
@@ -98,7 +100,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   serve(): void {
     this.#service.review.streams.add(this);
     this.#stream.onMessage((message) => this.#inTurn(() => this.#recvLoop(message)));
-    // Takes its turn too: an earlier request may be waiting.
+    // Goes through the scheduler too: an earlier request may be waiting.
     this.#stream.onHalfClose(() => this.#inTurn(() => this.#halfClosed()));
     this.#stream.onWritable(() => {
       this.#isWritable = true;
@@ -177,7 +179,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
 
   #create(request: WatchCreateRequest): void {
     const revision = this.#watchStream.rev();
-    // The least key: there is none with no bytes.
+    // The smallest key: there is no empty one.
     const key = request.key === '' ? '\0' : request.key;
     if (request.startRevision < 0) return this.#refuse(ERRORS.compacted.text);
     const range = rangeOf(key, request.rangeEnd);
@@ -202,7 +204,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     );
   }
 
-  /** Answers with `created` and `canceled` in one message, without an id. The stream stays open. */
+  /** Responds with `created` and `canceled` in one message, without an id. The stream stays open. */
   #refuse(reason: string): void {
     this.#answer(this.#watchStream.rev(), { watchId: ALL_WATCHERS, created: true, canceled: true, reason });
   }
@@ -310,7 +312,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   }
 
   /**
-   * Sends `message` and goes on when `held` resolves. Until then the channel fills up, as if the client did not read.
+   * Sends `message` and continues when `held` resolves. Until then the channel fills up, as if the client did not read.
    */
   #sendAfter(held: PromiseLike<unknown>, message: Message): void {
     held.then(() =>
@@ -369,8 +371,8 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   }
 
   /**
-   * The call has ended, by either side. When a connection closes, many streams end at once, so each cleans up in its
-   * turn.
+   * The call has ended, by either side. When a connection closes, many streams end at once, so the cleanup is
+   * scheduled.
    */
   #over(): void {
     if (this.#isEnded) return;

@@ -1,6 +1,6 @@
 /**
  * Whether a stream's client may watch a range. Checked when a watcher is created, and again for every watcher when
- * users, roles or permissions change. A watcher belongs to the user who created it. It goes on when the user's token
+ * users, roles or permissions change. A watcher belongs to the user who created it. It continues when the user's token
  * expires, and ends when the user may no longer read the range.
  */
 
@@ -14,7 +14,7 @@ export interface Permit {
   rejectionOfCreate(range: KeyRange): ErrorCode | undefined;
   /** Whether the user may watch everything, so that watchers need not be checked one by one. */
   readonly allowsAll: boolean;
-  /** Why a watcher of this range must end; undefined if it may go on. */
+  /** Why a watcher of this range must end; undefined if it may continue. */
   reasonToCancel(range: KeyRange): ErrorCode | undefined;
 }
 

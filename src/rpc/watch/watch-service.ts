@@ -13,11 +13,11 @@ export interface WatchOptions {
   readonly watchable: WatchableStore;
   readonly clock: Clock;
   readonly prng: Prng;
-  /** The header fields of the answers. */
+  /** The header fields of the responses. */
   readonly header: HeaderSource;
   /** --watch-progress-notify-interval */
   readonly progressIntervalMs: number;
-  /** --max-request-bytes. With an allowance, it limits the size of a fragment. */
+  /** --max-request-bytes. With some overhead, it limits the size of a fragment. */
   readonly requestBytesMax: number;
   readonly observe: SentObserver;
   readonly access: WatchAccess;

@@ -30,9 +30,9 @@ export class GrpcJsCall implements CallContext {
   readonly #open: Set<GrpcJsCall>;
   #onEnded: (() => void) | undefined;
 
-  /** Ends a conversation in order because the server stops. */
+  /** Ends a bidirectional stream gracefully because the server shuts down. */
   leave: () => void = () => undefined;
-  /** Tells the client that the server has stopped. */
+  /** Sends the status "server stopped". */
   tellStopped: () => void = () => undefined;
 
   /**
@@ -52,7 +52,7 @@ export class GrpcJsCall implements CallContext {
     this.#surface = surface;
     this.#observer = observer;
     observer.started();
-    // grpc-js says so after every call, however it ended.
+    // grpc-js emits this after every call, however it ended.
     surface.on('cancelled', () => this.#cancel());
     if (surface.cancelled) this.#cancel();
   }
@@ -92,20 +92,17 @@ export class GrpcJsCall implements CallContext {
     else queueMicrotask(() => this.#tell(listener));
   }
 
-  /**
-   * Ends the call for its handler. `tell` tells the client, before anything else hears of it. Does nothing if the call
-   * is over.
-   */
+  /** Ends the call for its handler. `sendStatus` runs before any listener. Does nothing if the call is over. */
   end(code: Status, tell: () => void): void {
     if (this.#state === 'open') this.#finish('ended', code, tell);
   }
 
-  /** The server has stopped: tells the client, and then the handler that the call is over. */
+  /** The server has stopped: sends the status, then notifies the handler. */
   breakOff(): void {
     this.cancel(STOPPED.code, this.tellStopped);
   }
 
-  /** Ends the call without its handler, which is told after the client. Does nothing if the call is over. */
+  /** Ends the call without its handler, which is notified after the client. Does nothing if the call is over. */
   cancel(code: Status, tell: () => void): void {
     if (this.#state !== 'open') return;
     const listeners = this.#listeners;

@@ -3,7 +3,7 @@
  *
  *     output = allocate(5 + given.byteLength)     given.copy(output, 5)
  *
- * and uses nothing else of it. So the pieces of a message can copy themselves and need not be joined first. An answer
+ * and uses nothing else of it. So the chunks of a message can copy themselves and need not be joined first. A response
  * of 60 MB is copied once instead of twice, and each event makes one buffer less.
  */
 

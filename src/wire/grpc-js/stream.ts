@@ -83,7 +83,7 @@ export class GrpcJsSendStream implements SendStream {
     else this.#call.end(status.code, () => this.#tell(status));
   }
 
-  /** The call cannot go on: tells the client why, and then the handler that the call is over. */
+  /** Aborts the call: sends the status, then notifies the handler. */
   refuse(status: CallStatus): void {
     this.#call.cancel(status.code, () => this.#tell(status));
   }
@@ -138,7 +138,7 @@ export class GrpcJsDuplexStream extends GrpcJsSendStream implements DuplexStream
       observer.received(message.length);
       this.guarded(() => this.#onMessage?.(message));
     });
-    // A reset looks like an end at first, until the stream is closed as well: within this turn of the loop.
+    // A reset looks like an end at first, until the stream is closed as well: within this event-loop iteration.
     surface.on('end', () =>
       setImmediate(() => {
         if (!this.#isLeaving) this.guarded(() => this.#onHalfClose?.());

@@ -1,10 +1,10 @@
 /**
  * Which browsers may call the server over HTTP. A page in a user's browser can reach servers that the page's author
- * cannot reach. Two lists keep such pages away:
+ * cannot reach. Two lists block such pages:
  *
  *     hosts     the names under which this server may be called without TLS (the Host header). A name of the page's
  *               author that resolves to this server (DNS rebinding) is not one of them.
- *     origins   the pages, besides the server's own, that may call it and read the answers (CORS)
+ *     origins   the pages, besides the server's own, that may call it and read the responses (CORS)
  *
  * If the lists are empty and the server knows its own names, it takes browsers only under these names and from its own
  * pages. Programs that are not browsers are not restricted, because no page can make them send a request.
@@ -48,7 +48,7 @@ export class HttpAccess {
     return typeof this.#hosts === 'object' || typeof this.#origins === 'object';
   }
 
-  /** The answer to a request that must not pass; undefined if it may. */
+  /** The response to a request that must not pass; undefined if it may. */
   rejection(headers: IncomingHttpHeaders, path: string, isSecure: boolean): HttpResponse | undefined {
     const { host = '', origin } = headers;
     if (!isSecure && !this.#isCalledRight(headers, path)) {

@@ -1,5 +1,5 @@
 /**
- * Clients whose endpoint ends in a slash ask for '//v3/kv/range'. The server redirects them to the clean path, as Go's
+ * Clients whose endpoint ends in a slash request '//v3/kv/range'. The server redirects them to the clean path, as Go's
  * servers do. Status 307 makes a client repeat the method and the body.
  */
 

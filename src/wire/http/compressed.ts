@@ -1,4 +1,4 @@
-/** Compresses long answers for clients that take gzip: Prometheus gets 187 kB of metrics as 13 kB. */
+/** Compresses long responses for clients that take gzip: Prometheus gets 187 kB of metrics as 13 kB. */
 
 import { promisify } from 'node:util';
 import type { HttpResponse } from './route.ts';
@@ -9,7 +9,7 @@ export interface SentAnswer {
   readonly body: string | Buffer;
 }
 
-/** Shorter answers fit into a few packets as they are. */
+/** Shorter responses fit into a few packets as they are. */
 const BYTES_MIN = 8 * 1024;
 /** The fastest. Higher levels take twice as long for a few percent. */
 const LEVEL = 1;
@@ -17,7 +17,7 @@ const LEVEL = 1;
 /** Runs in Node's thread pool. `accepted` is the request's Accept-Encoding. */
 export async function compressed(answer: Required<HttpResponse>, accepted = ''): Promise<SentAnswer> {
   if (answer.body.length < BYTES_MIN || !/\bgzip\b(?!\s*;\s*q=0(?:\.0*)?\s*(?:,|$))/i.test(accepted)) return answer;
-  // Loaded only here: few members are asked for so much.
+  // Loaded only here: few members send so much.
   const { gzip } = process.getBuiltinModule('node:zlib');
   const body = await promisify(gzip)(answer.body, { level: LEVEL });
   const vary = [answer.headers['Vary'], 'Accept-Encoding'].filter(Boolean).join(', ');

@@ -1,4 +1,4 @@
-/** A request over HTTP/1 with a body, whose answer may be given piece by piece, and while more of the body comes. */
+/** An HTTP/1 request with a body, whose response may be written in chunks while the body is still arriving. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
@@ -17,26 +17,23 @@ export interface HttpExchange {
   readonly headers: Iterable<readonly [name: string, value: string]>;
   /** Address of the client, 'host:port'. */
   readonly peer: string;
-  /** As it comes. Ends early if the client goes. */
+  /** Ends early if the client disconnects. */
   readonly body: AsyncIterable<Bytes>;
-  /**
-   * Tells how much memory is kept for the client just now: a body whose rest has not come, or an answer that is still
-   * to be written.
-   */
+  /** Reports the memory that is held for the client now: an incomplete body, or a response that is not written yet. */
   keeps(bytes: number): void;
-  /** Sends the head of the answer; once, before all else. */
+  /** Sends the status and the headers. Must be called once, first. */
   begin(status: number, headers: Readonly<Record<string, string>>): void;
-  /** Sends a piece. False: enough is buffered; hold the next one until onWritable fires. */
+  /** Sends a chunk. Returns false for backpressure: wait for onWritable before the next one. */
   write(piece: string | Bytes): boolean;
   onWritable(listener: () => void): void;
   end(): void;
-  /** The client has gone before the end. One listener. */
+  /** The client has disconnected before the end. One listener. */
   onGone(listener: () => void): void;
-  /** The server stops: what has no end of its own is to be ended. One listener. */
+  /** The server shuts down: an endless stream must be ended. One listener. */
   onLeaving(listener: () => void): void;
 }
 
-/** Answers one. Must not reject. */
+/** Must not throw. */
 export type ExchangeHandler = (exchange: HttpExchange) => void;
 
 export class NodeExchange implements HttpExchange {
@@ -58,11 +55,11 @@ export class NodeExchange implements HttpExchange {
     this.peer = `${remoteAddress.includes(':') ? `[${remoteAddress}]` : remoteAddress}:${remotePort}`;
     this.#request = request;
     this.#response = response;
-    // The idle limit cuts only a request whose body is incomplete and whose answer has not begun.
+    // The idle limit ends only a request whose body is incomplete and whose response has not begun.
     response.on('timeout', () => {
       if (!request.complete && !response.headersSent) response.destroy();
     });
-    // A client that goes while its body is read is heard of below.
+    // These report only a disconnect, which the 'close' event handles.
     request.on('error', () => undefined);
     response.on('error', () => undefined);
     response.once('close', () => this.keeps(0));

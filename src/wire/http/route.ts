@@ -1,4 +1,4 @@
-/** The services' answers over HTTP/1, as plain functions without sockets. */
+/** The services' handlers over HTTP/1, as plain functions without sockets. */
 
 export interface HttpRequest {
   readonly method: string;
@@ -27,7 +27,7 @@ export function plainError(status: number, text: string, headers: Readonly<Recor
   };
 }
 
-/** Lets only GET through to the handler, and HEAD, with which load balancers and `wget --spider` ask. */
+/** Lets only GET through to the handler, and HEAD, which load balancers and `wget --spider` use. */
 export function getOnly(handler: HttpHandler): HttpHandler {
   return (request) =>
     request.method === 'GET' || request.method === 'HEAD'

@@ -17,31 +17,28 @@ import { type HttpResponse, type HttpRoutes, plainError } from './route.ts';
 /** An import of node:http would also load Node's WebSocket client from release 22 on: 90 ms and 3 MB. */
 const { createServer } = process.getBuiltinModule('node:http');
 
-/** A connection on which nothing has moved for so long is cut. */
+/** A connection that is idle for so long is closed. */
 const IDLE_MS_MAX = 60_000;
 
-/**
- * How long a client may take to say what it asks: who drips its header, a byte now and then, would hold the connection
- * for ever.
- */
+/** How long a client may take to send its headers. Otherwise a slow sender could keep a connection for ever. */
 const HEADER_MS_MAX = 60_000;
 
-/** Requests that may wait behind another on a connection. A client that sends more is cut off. */
+/** Requests that may wait behind another on a connection. A client that sends more is disconnected. */
 export const PIPELINED_MAX = 1024;
 
 export interface HttpServerOptions {
   readonly routes: HttpRoutes;
-  /** By path: what is asked by POST, over HTTP/1 alone. */
+  /** The handlers of POST requests, by path. HTTP/1 only. */
   readonly exchanges?: ReadonlyMap<string, ExchangeHandler>;
-  /** Everybody, if not given. */
+  /** Unrestricted by default. */
   readonly access?: HttpAccess | undefined;
-  /** Who answers a path by whatever method, over HTTP/1 alone, and with no headers but its own. Asked first. */
+  /** The handler of a path for all methods. HTTP/1 only; no CORS headers are added. It has precedence. */
   readonly site?: ((path: string) => ExchangeHandler | undefined) | undefined;
-  /** What it shares with other servers of the process; without it, it has its own. */
+  /** Shared with other servers of the process. By default it has its own. */
   readonly held?: HeldBytes | undefined;
-  /** Answers a path that has no route, or not for this method. Default: 404 and 405 in plain text. */
+  /** The response for a path that has no route, or not for this method. Default: 404 and 405 in plain text. */
   readonly missing?: ((path: string) => HttpResponse | undefined) | undefined;
-  /** Hears of errors that handlers throw, of which the client sees status 500 only. */
+  /** Called for errors that handlers throw. The client sees only status 500. */
   readonly onError: (path: string, error: unknown) => void;
   readonly headerMsMax?: number;
   readonly idleMsMax?: number;
@@ -54,7 +51,7 @@ export class HttpServer {
   readonly #held: HeldBytes;
   readonly #access: HttpAccess;
   readonly #holders = new WeakMap<Duplex, Holder>();
-  /** Those on which an answer is under way. */
+  /** Connections with a response in flight. */
   readonly #busy = new Set<Duplex>();
   readonly #exchanges = new Set<NodeExchange>();
   readonly #pipelined = new WeakMap<Duplex, { count: number }>();
@@ -70,11 +67,11 @@ export class HttpServer {
     });
     this.#server.headersTimeout = headerMsMax;
     this.#server.timeout = idleMsMax;
-    // Node's five seconds would make Prometheus connect anew for each scrape.
+    // Node's five seconds would make Prometheus reconnect for each scrape.
     this.#server.keepAliveTimeout = idleMsMax;
-    // A body may be a conversation. One of which nothing comes is cut as idle.
+    // A body may be a stream of requests. A silent one is closed as idle.
     this.#server.requestTimeout = 0;
-    // It never does listen, the port does. But Node looks after headers that do not come only from this event on.
+    // This server never listens itself, but Node enforces headersTimeout only after this event.
     this.#server.emit('listening');
   }
 
@@ -88,7 +85,7 @@ export class HttpServer {
     socket.resume();
   }
 
-  /** Lets answers under way finish for at most `graceMs`, then cuts what is left. */
+  /** Lets responses in flight finish for at most `graceMs`, then closes what is left. */
   close(graceMs: number): Promise<void> {
     this.#closing = true;
     this.#connections.cutWhere((connection) => !this.#busy.has(connection));
@@ -121,8 +118,8 @@ export class HttpServer {
   }
 
   /**
-   * Waits until the requests before a pipelined one are answered. Until then Node would not tell its handler that the
-   * client has gone. Never resolves if it does go.
+   * Waits until the requests before a pipelined one have their responses. Until then Node would not notify its handler
+   * of a disconnect. Never resolves if the client disconnects.
    */
   async #turnOf(response: ServerResponse, socket: Duplex): Promise<void> {
     const waiting = this.#pipelined.get(socket) ?? { count: 0 };
@@ -132,7 +129,7 @@ export class HttpServer {
     waiting.count--;
   }
 
-  /** Whether it is one, and begins. */
+  /** Begins the exchange for this request. Returns false if there is none. */
   #exchange(
     request: IncomingMessage,
     response: ServerResponse,
@@ -154,8 +151,8 @@ export class HttpServer {
   }
 
   /**
-   * The answer over HTTP/2. Never rejects. A client that can do both repeats it over HTTP/1 if it must: also where it
-   * depends on headers.
+   * Serves a request over HTTP/2. Never rejects. 'http1Only' makes the client retry over HTTP/1, also where the
+   * response depends on request headers.
    */
   async serveHttp2(method: string, url: string): Promise<HttpResponse | 'http1Only'> {
     const [path] = splitUrl(url);
@@ -190,7 +187,7 @@ export class HttpServer {
   }
 }
 
-/** An answer with all its headers, whatever it goes over. */
+/** A response with all its headers. */
 function whole(
   { status, headers, body }: HttpResponse,
   more: Readonly<Record<string, string>>,

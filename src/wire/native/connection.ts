@@ -4,11 +4,11 @@
  *     socket -> FrameParser -> here -> HEADERS, CONTINUATION   a header block is read; a Stream or an HttpStream begins
  *                                      DATA, RST_STREAM        go to their Stream
  *                                      SETTINGS, PING          are acknowledged
- *                                      WINDOW_UPDATE           lets the Transmitter or a Stream go on
- *                                      PRIORITY, GOAWAY        are ignored: all streams are served in turn
+ *                                      WINDOW_UPDATE           lets the Transmitter or a Stream continue
+ *                                      PRIORITY, GOAWAY        are ignored: all streams are served round-robin
  *
- * A client that breaks the protocol or a limit of limits.ts gets GOAWAY and is cut off. Its calls are cancelled; no
- * other client is affected.
+ * A client that breaks the protocol or a limit of limits.ts gets GOAWAY and is disconnected. Its calls are cancelled;
+ * no other client is affected.
  */
 
 import type { Duplex } from 'node:stream';
@@ -105,11 +105,11 @@ export class Connection implements FrameSink, StreamHost {
   #keptBytes = 0;
   #peerSettings = INITIAL_SETTINGS;
   /**
-   * 'leaving': the client was told, and its calls are still served. 'draining': no call begins, and the last one ends
-   * the connection. 'over': nothing is read.
+   * 'goingAway': GOAWAY was sent, and new calls are still served. 'draining': no call begins, and the last one ends the
+   * connection. 'over': nothing is read.
    */
   #state: 'open' | 'leaving' | 'draining' | 'over' = 'open';
-  /** Ends 'leaving' if the client does not. */
+  /** Ends 'goingAway' if the client does not. */
   #farewell: Timer | undefined;
   #hasRest = false;
 
@@ -139,11 +139,11 @@ export class Connection implements FrameSink, StreamHost {
   }
 
   /**
-   * Finishes the calls under way, accepts no more, and closes. Some calls are on their way here when the client hears
-   * of it, and must not end with an unknown fate (RFC 9113, section 6.8):
+   * Graceful shutdown: finishes the calls in flight, accepts no more, and closes. Calls that cross the GOAWAY must not
+   * end with an unknown outcome (RFC 9113, section 6.8):
    *
-   *     server    GOAWAY, last: any | PING          answers 7 and 9          GOAWAY, last: 9
-   *     client    7                   9 | PING, acknowledged: calls nothing more here
+   *     server    GOAWAY, last: any | PING          serves 7 and 9           GOAWAY, last: 9
+   *     client    7                   9 | PING, acknowledged: no more calls here
    */
   drain(): void {
     if (this.#state !== 'open') return;
@@ -188,7 +188,7 @@ export class Connection implements FrameSink, StreamHost {
     });
   }
 
-  /** Runs everything that frames set off, at once or later. An error ends this connection and nothing else. */
+  /** Runs the work that frames cause, at once or later. An error ends this connection and nothing else. */
   #attempt(work: () => void): void {
     try {
       work();
@@ -354,8 +354,8 @@ export class Connection implements FrameSink, StreamHost {
     const stream = new HttpStream(this, streamId, this.#peerSettings.streamWindow);
     this.#streams.add(stream, contentLength);
     if (isEndOfStream) this.#halfClose(streamId, stream);
-    // Counted until the answer is made, not until it is sent: making it costs the most, and the transmitter counts what
-    // waits.
+    // Counted until the response is made, not until it is sent: making it costs the most, and the transmitter counts
+    // what waits.
     void http(method, url).then((answer) => {
       this.#httpStreams--;
       this.#attempt(() => {
@@ -372,7 +372,7 @@ export class Connection implements FrameSink, StreamHost {
     this.transmitter.resetStream(streamId, ErrorCode.refusedStream);
   }
 
-  /** Answers a call that never begins. */
+  /** Rejects a call before it begins. */
   #refuse(streamId: number, isEndOfStream: boolean, answer: Buffer): void {
     this.#resets.answered();
     this.transmitter.frame(answer, streamId);
@@ -433,7 +433,7 @@ export class Connection implements FrameSink, StreamHost {
       if (this.#state === 'leaving' && payload.equals(FAREWELL_PAYLOAD)) this.#acceptNoMore();
       return this.#countControl();
     }
-    // grpc-go sends a PING for each piece of a large answer that it reads: more than a thousand a second.
+    // grpc-go sends a PING for each chunk of a large response that it reads: more than a thousand a second.
     if (!this.#pings.isForgiven) this.#countControl();
     this.transmitter.acknowledge(FrameType.ping, payload);
     if (this.#pings.isTooManyAt(this.clock.now(), this.#streams.size > 0)) {
@@ -535,7 +535,7 @@ export class Connection implements FrameSink, StreamHost {
   }
 
   /**
-   * Closes the connection when the client has received everything, or after a while. Until then it goes on reading, or
+   * Closes the connection when the client has received everything, or after a while. Until then it keeps reading, or
    * the system would discard what was sent.
    */
   #sayGoodbye(): void {

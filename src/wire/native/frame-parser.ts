@@ -1,11 +1,11 @@
 /**
- * Reads frames from a socket's chunks, wherever these are cut.
+ * Reads frames from a socket's chunks, wherever these are split.
  *
  *     chunks    | PRI * HT | TP/2.0... 00 00 | 05 00 01 00 00 00 01 he | llo 00 00 04 08 ...
  *     sink                                     dataBegin(1, 5) data(he)   data(llo) dataEnd   frame(...)
  *
  * The content of DATA is passed on as it arrives, as views of the chunks: nothing is copied, and nothing waits for the
- * rest of a frame. Other frames are small and are passed on whole: as a view, or gathered if they lie across chunks.
+ * rest of a frame. Other frames are small and are passed on whole: as a view, or copied if they lie across chunks.
  */
 
 import {
@@ -19,16 +19,16 @@ import {
   readUint32,
 } from './frame.ts';
 
-/** Who the frames are for. What it throws ends the parsing. */
+/** The receiver of the frames. What it throws ends the parsing. */
 export interface FrameSink {
   /** A DATA frame begins, whose payload (padding and all) has so many bytes. */
   dataBegin(streamId: number, payloadBytes: number): void;
-  /** Some of its content; empty pieces are left out. */
+  /** Some of its content; empty chunks are left out. */
   data(content: Buffer): void;
   dataEnd(isEndOfStream: boolean): void;
   /** Any other frame. `payload` is good until the call returns. */
   frame(type: number, flags: number, streamId: number, payload: Buffer): void;
-  /** True: no further frame now. Asked before each one. */
+  /** True: no further frame now. Read before each one. */
   readonly isHeld: boolean;
 }
 
@@ -63,7 +63,7 @@ export class FrameParser {
     return this.#prefaceBytes === PREFACE.length;
   }
 
-  /** Reads on. Returns how many bytes it took: all, unless the sink holds. Throws ConnectionError. */
+  /** Reads on. Returns how many bytes it took: all, unless the sink is paused. Throws ConnectionError. */
   feed(chunk: Buffer): number {
     let at = this.hasPreface ? 0 : this.#readPreface(chunk);
     while (at < chunk.length) {

@@ -1,4 +1,4 @@
-/** A request's header block that does not fit into its HEADERS frame and goes on in CONTINUATION frames. */
+/** A request's header block that does not fit into its HEADERS frame and continues in CONTINUATION frames. */
 
 import { ConnectionError, ErrorCode } from './frame.ts';
 import { CONTINUATIONS_MAX, HEADER_BLOCK_BYTES_MAX } from './limits.ts';
@@ -9,7 +9,7 @@ export class OpenBlock {
   readonly #parts: Buffer[];
   #bytes: number;
 
-  /** Begins with `part`, which is good for now only. */
+  /** Begins with `part`, which is valid only during this call. */
   constructor(streamId: number, isEndOfStream: boolean, part: Buffer) {
     this.streamId = streamId;
     this.isEndOfStream = isEndOfStream;

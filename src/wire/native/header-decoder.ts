@@ -6,7 +6,7 @@
  *     000xiiii value              the same, without adding it
  *     001sssss                    the new size of the table; before the first field only
  *
- * Numbers that do not fit into their bits go on in bytes of seven bits. A text is its length and its bytes,
+ * Numbers that do not fit into their bits continue in bytes of seven bits. A text is its length and its bytes,
  * Huffman-coded or plain.
  *
  * A short block can stand for very many bytes (one entry of 4 KB, named a thousand times). So the decoded bytes are
@@ -35,7 +35,8 @@ export class HeaderDecoder {
   }
 
   /**
-   * The fields of a block, or undefined if they exceed the limit. Throws ConnectionError: the connection cannot go on.
+   * The fields of a block, or undefined if they exceed the limit. Throws ConnectionError: the connection cannot
+   * continue.
    */
   decode(block: Buffer): HeaderField[] | undefined {
     this.#block = block;

@@ -1,5 +1,5 @@
 /**
- * An HTTP/2 stream whose request is not gRPC: a probe, Prometheus, or a person with curl. It gets the same answer as
+ * An HTTP/2 stream whose request is not gRPC: a probe, Prometheus, or a person with curl. It gets the same response as
  * over HTTP/1.
  *
  *     client       HEADERS (DATA: ignored) END_STREAM
@@ -23,7 +23,7 @@ export class HttpStream implements OpenStream, Sender {
   #isOver = false;
   /** Headers that are still to be sent. */
   #headers: Buffer | undefined;
-  /** The part of the body that is still to be sent; undefined before there is an answer. */
+  /** The part of the body that is still to be sent; undefined before there is a response. */
   #rest: Buffer | undefined;
 
   constructor(host: StreamHost, id: number, sendWindow: number) {
@@ -37,7 +37,7 @@ export class HttpStream implements OpenStream, Sender {
     return this.#isHalfClosed;
   }
 
-  /** Sets the answer. To be called once. */
+  /** Sets the response. To be called once. */
   answer({ status, headers = {}, body }: HttpResponse, isBodyWanted: boolean): void {
     if (this.#isOver) return;
     this.#headers = httpHeaders(status, headers);
@@ -46,7 +46,7 @@ export class HttpStream implements OpenStream, Sender {
     this.#sendIfWhole();
   }
 
-  /** The answer waits for the end of the request, because until then the request may still be malformed. */
+  /** The response waits for the end of the request, because until then the request may still be malformed. */
   #sendIfWhole(): void {
     if (this.#rest !== undefined && this.#isHalfClosed) this.#host.transmitter.ready(this);
   }
@@ -112,7 +112,7 @@ export class HttpStream implements OpenStream, Sender {
     this.#host.closed(this);
   }
 
-  /** Nothing to do: the answer comes soon, or not at all. */
+  /** Nothing to do: the response comes soon, or not at all. */
   leave(): void {}
 
   breakOff(): void {}

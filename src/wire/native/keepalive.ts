@@ -1,17 +1,17 @@
 /**
- * Finds out whether the other end is still there. A connection that is silent for `intervalMs` gets a PING, and is cut
- * off if it stays silent for `timeoutMs` more. Any data counts as a sign of life.
+ * Finds out whether the other end is still there. A connection that is silent for `intervalMs` gets a PING, and is
+ * closed if it stays silent for `timeoutMs` more. Any data counts as a sign of life.
  *
- *     last data     + interval: PING    + timeout: cut
+ *     last data     + interval: PING    + timeout: close
  *     ----|----------------|------------------|
  *
- * Data only sets a mark. The timer looks at it when it fires, and is not set anew each time.
+ * Data only sets a mark. The timer checks it when it fires, and is not reset for each chunk.
  */
 
 import type { Clock, Timer } from '../../base/index.ts';
 
 export interface KeepaliveOptions {
-  /** 0: never asks. */
+  /** 0: no PINGs. */
   readonly intervalMs: number;
   readonly timeoutMs: number;
   readonly ping: () => void;

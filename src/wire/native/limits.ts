@@ -1,28 +1,28 @@
 /**
- * Every limit on what one client may ask of the server, and what happens beyond it. The limit on all clients together
- * is in ../held-bytes.ts. "Cut off" means GOAWAY with ENHANCE_YOUR_CALM, and then the connection is closed.
+ * Every limit on one client, and what happens beyond it. The limit on all clients together is in ../held-bytes.ts. A
+ * client is disconnected with GOAWAY and ENHANCE_YOUR_CALM.
  */
 
 /**
- * The largest header list of a call, with 32 bytes added for each header. The client is told. A call beyond it is
+ * The largest header list of a call, with 32 bytes added for each header. Announced in SETTINGS. A call beyond it is
  * reset.
  */
 export const HEADER_LIST_BYTES_MAX: number = 64 * 1024;
 
-/** The largest encoded header block, over all its CONTINUATION frames. Beyond: cut off. */
+/** The largest encoded header block, over all its CONTINUATION frames. Beyond: disconnected. */
 export const HEADER_BLOCK_BYTES_MAX: number = 64 * 1024;
 
-/** CONTINUATION frames of one block; empty ones cost a client next to nothing. Beyond: cut off. */
+/** CONTINUATION frames of one block; empty ones cost a client next to nothing. Beyond: disconnected. */
 export const CONTINUATIONS_MAX = 32;
 
 /**
- * Open calls on a connection, whatever the options allow. The client is told. A call beyond it is rejected and may be
- * tried again.
+ * Open calls on a connection, whatever the options allow. Announced in SETTINGS. A call beyond it is rejected and may
+ * be tried again.
  */
 export const STREAMS_MAX = 1_000_000;
 
 /**
- * Plain HTTP requests on a connection whose answers are being made. One beyond it is rejected and may be tried again.
+ * Plain HTTP requests on a connection whose responses are being made. One beyond it is rejected and may be tried again.
  */
 export const HTTP_STREAMS_MAX = 100;
 
@@ -52,38 +52,41 @@ export const STREAM_QUEUED_BYTES_MAX: number = 128 * 1024;
 export const OUTPUT_BYTES_MAX: number = 256 * 1024;
 
 /**
- * Acknowledgements, resets and window updates that wait because the client does not read, in bytes. Beyond: cut off.
+ * Acknowledgements, resets and window updates that wait because the client does not read, in bytes. Beyond:
+ * disconnected.
  */
 export const CONTROL_BYTES_MAX: number = 64 * 1024;
 
-/** What a stream sends in its turn: one frame. */
+/** What a stream sends before the next one is served: one frame. */
 export const TURN_BYTES_MAX = 16_384;
 
-/** What a connection writes in its turn. */
+/** What a connection writes before the next one is served. */
 export const FLUSH_BYTES_MAX: number = 1024 * 1024;
 
 /**
- * PRIORITY and unknown frames, DATA without content, and PINGs that do not follow data from the server. Beyond: cut
- * off.
+ * PRIORITY and unknown frames, DATA without content, and PINGs that do not follow data from the server. Beyond:
+ * disconnected.
  */
 export const CONTROL_FRAMES_PER_SECOND_MAX = 1000;
 
-/** SETTINGS cost more than other frames, because each may touch every stream. Beyond: cut off. */
+/** SETTINGS cost more than other frames, because each may touch every stream. Beyond: disconnected. */
 export const SETTINGS_PER_SECOND_MAX = 50;
 
-/** Calls that are reset for no good reason (see reset-policy.ts), or that break the rules. Beyond: cut off. */
+/** Calls that are reset for no good reason (see reset-policy.ts), or that break the rules. Beyond: disconnected. */
 export const RESETS_PER_SECOND_MAX = 1000;
 
 /** A call that is reset sooner than this was begun for nothing. */
 export const RESET_EARLY_MS = 10;
 
-/** PINGs that come too early (see ping-policy.ts) before the client is sent away. */
+/** PINGs that come too early (see ping-policy.ts) before the client is disconnected. */
 export const PING_STRIKES_MAX = 2;
 
-/** The time from a client's first byte to its first SETTINGS. Beyond: cut off. */
+/** The time from a client's first byte to its first SETTINGS. Beyond: disconnected. */
 export const HANDSHAKE_MS_MAX = 10_000;
 
-/** The time that a client has to hear that the server is leaving. Calls that it makes until then are served. */
+/**
+ * The time that a client has to acknowledge the first GOAWAY of a shutdown. Calls that it makes until then are served.
+ */
 export const FAREWELL_MS_MAX = 1000;
 
 /** The time that a client has to read GOAWAY before its connection is closed. */

@@ -1,9 +1,9 @@
 /**
- * Reads gRPC messages from the content of DATA frames, wherever that is cut.
+ * Reads gRPC messages from the content of DATA frames, wherever that is split.
  *
  *     compressed 8 | length 32 | message
  *
- * A message in one piece is a view of it. Others are gathered in a buffer that grows with the data received, so a
+ * A message in one chunk is a view of it. Others are collected in a buffer that grows with the data received, so a
  * client that announces much and sends little costs little.
  */
 
@@ -98,7 +98,7 @@ export class MessageReader {
     return { bytes, isCompressed };
   }
 
-  /** Moves at most `bytes` of the input to the gathered part. */
+  /** Moves at most `bytes` of the input to the collected part. */
   #gather(bytes: number): void {
     const moved = Math.min(bytes, this.#input.length - this.#at);
     const needed = this.#gatheredBytes + moved;

@@ -1,14 +1,13 @@
 /**
- * What goes to a socket next: everything that a turn of the event loop has produced, written with one writev.
+ * What goes to a socket next: everything since the last flush, written with cork() as one writev.
  *
  *     slab  | frame header | prefix | small payload | frame header | prefix |           | trailers |
  *     large                                                                  | payload |
- *     pieces ------------------------ 1 ------------------------------------ -- 2 ----- --- 3 ----
+ *     chunks ------------------------ 1 ------------------------------------ -- 2 ----- --- 3 ----
  *
- * Small parts are copied next to each other into slabs, because a piece of a writev costs more than copying a few
- * kilobytes. Large parts are pieces of their own and are not copied, however many streams share them. Slabs begin
- * small, because most connections have little to say at a time, and grow. They are used again once the socket is done
- * with them.
+ * Small parts are copied next to each other into slabs, because another buffer in a writev costs more than copying a
+ * few kilobytes. Large parts are not copied, however many streams share them. Slabs begin small, because most
+ * connections have little to send at a time, and grow. They are used again once the socket is done with them.
  */
 
 import type { Duplex } from 'node:stream';
@@ -46,7 +45,7 @@ const NO_SLAB: Buffer = Buffer.alloc(0);
 export class Output {
   #slab: Buffer = NO_SLAB;
   #at = 0;
-  /** Where the piece that ends at #at begins. */
+  /** Where the buffer that ends at #at begins. */
   #from = 0;
   #slabs: Buffer[] = [];
   #pieces: Bytes[] = [];
@@ -58,7 +57,7 @@ export class Output {
     return this.#bytes;
   }
 
-  /** Makes room for up to PIECE_BYTES_MIN in a row. The caller writes them to `slab`, from the returned place on. */
+  /** Reserves up to COPIED_BYTES_MAX contiguous bytes. The caller writes them to `slab`, at the returned offset. */
   reserve(bytes: number): number {
     if (this.#slab.length - this.#at < bytes) this.#nextSlab(bytes);
     const at = this.#at;

@@ -2,9 +2,9 @@
  * How often a client may send PINGs (gRPC's keepalive, proposal A8).
  *
  * A PING is a strike if it comes sooner than `minMs` after the last one; with no call open, sooner than two hours.
- * After the server has sent data of a call, the client may measure the line with a PING: that is no strike, and earlier
- * strikes are forgotten. After more than PING_STRIKES_MAX strikes the client gets "too_many_pings", which makes gRPC
- * clients ask half as often.
+ * After the server has sent data of a call, the client may estimate the bandwidth with a PING: that is no strike, and
+ * earlier strikes are forgotten. After more than PING_STRIKES_MAX strikes the client gets "too_many_pings", which makes
+ * gRPC clients ping half as often.
  */
 
 import { PING_STRIKES_MAX } from './limits.ts';
@@ -33,7 +33,7 @@ export class PingPolicy {
     return this.#isForgiven;
   }
 
-  /** Counts a PING at `now` (milliseconds). Returns true if the client is to be sent away. */
+  /** Counts a PING at `now` (milliseconds). Returns true if the client must be disconnected. */
   isTooManyAt(now: number, hasCalls: boolean): boolean {
     const sinceLast = now - this.#lastAt;
     this.#lastAt = now;

@@ -1,10 +1,10 @@
 /**
  * Which resets count against a client. Calls that are begun and reset at once, without end, make the server work for
  * nothing (CVE-2023-44487). But a client whose thousand calls reach their deadline together also resets a thousand at
- * once, and so does one that ends its watches. The life of the calls tells them apart:
+ * once, and so does one that ends its watches. The life of the calls distinguishes them:
  *
  *     lived for RESET_EARLY_MS or longer      does not count
- *     reset earlier, or after its answer      does not count while there are no more of them than answered calls
+ *     reset earlier, or after its response    does not count while there are no more of them than completed calls
  *     all others                              count: only so many in a second are allowed
  */
 
@@ -12,7 +12,7 @@ import { RateLimit, RESET_EARLY_MS, RESETS_PER_SECOND_MAX } from './limits.ts';
 
 export class ResetPolicy {
   readonly #burdens = new RateLimit(RESETS_PER_SECOND_MAX);
-  /** Answered calls that have not excused a reset yet. */
+  /** Completed calls that have not excused a reset yet. */
   #answered = 0;
 
   answered(): void {

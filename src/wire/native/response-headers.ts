@@ -5,8 +5,8 @@
  *     headers        :status 200, content-type, grpc-accept-encoding                first
  *     trailers       grpc-status, grpc-message                                      last
  *     trailers only  both in one                                                    an error before any message
- *     rejection        :status 415                                                    the request is not gRPC
- *     http           :status 200, content-type, ...                                 the answer to a plain HTTP request
+ *     rejection      :status 415                                                    the request is not gRPC
+ *     http           :status 200, content-type, ...                                 the response to a plain HTTP request
  *
  * Fields are literals that the client does not store (RFC 7541, 6.2.2), so a block means the same on every connection
  * at any time. Indexed fields would save about thirty bytes a call, and need a block of its own for each connection.
@@ -52,7 +52,7 @@ export function httpRejection(httpStatus: number): Buffer {
   return headersFrame([[':status', String(httpStatus)]], true);
 }
 
-/** For the answer to such a request. Names become lower case, as HTTP/2 demands. */
+/** For the response to such a request. Names become lower case, as HTTP/2 demands. */
 export function httpHeaders(httpStatus: number, headers: Readonly<Record<string, string>>): Buffer {
   const fields = Object.entries(headers).map(([name, value]): Field => [name.toLowerCase(), value]);
   return headersFrame([[':status', String(httpStatus)], ...fields], false);
@@ -90,8 +90,8 @@ export function headersFrame(fields: readonly Field[], isEndOfStream: boolean): 
 }
 
 /**
- * The same frame, with the word that the sender's table has no room from here on (RFC 7541, section 4.2). A receiver
- * that allows less than the default expects it before the first field.
+ * The same frame, with an update of the table size to 0 (RFC 7541, section 4.2). A receiver that allows less than the
+ * default expects it before the first field.
  */
 export function withoutTable(headers: Buffer): Buffer {
   const frame = Buffer.alloc(headers.length + TABLE_SIZE_BYTES);

@@ -1,7 +1,4 @@
-/**
- * Reads from the headers of an answer how the call has ended: gRPC's status, or the reason why this is not a gRPC
- * answer.
- */
+/** Reads the outcome of a call from response headers: gRPC's status, or why this is not a gRPC response. */
 
 import { Status } from '../../base/index.ts';
 import type { CallStatus } from '../port.ts';
@@ -12,7 +9,7 @@ export const NO_STATUS: CallStatus = {
   message: 'the server has ended the call without a status',
 };
 
-/** Undefined if the answer has only begun. `fields` is undefined if the headers were too large. */
+/** Undefined if the response has only begun. `fields` is undefined if the headers were too large. */
 export function responseStatus(fields: readonly HeaderField[] | undefined, isEnd: boolean): CallStatus | undefined {
   if (fields === undefined) return { code: Status.internal, message: 'an answer with too many headers' };
   const headers = new Map(fields.map(({ name, value }) => [name, value]));

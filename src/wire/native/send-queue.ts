@@ -3,9 +3,9 @@
  *
  *     messages   [a1 a2 a3] [b] [c1 c2]
  *     bytes      P a1a1a1 a2 a3 P b P c1 c2       P: gRPC's five bytes, not compressed and the length
- *                        ^ sent so far: in the message, in the piece
+ *                        ^ sent so far: in the message, in the chunk
  *
- * Data is cut wherever a window or a frame ends. Frames need not begin or end where messages do.
+ * Data is split wherever a window or a frame ends. Frames need not begin or end where messages do.
  */
 
 import type { Bytes } from '../../base/index.ts';
@@ -27,7 +27,7 @@ export class SendQueue {
   readonly #lengths: number[] = [];
   #first = 0;
   #bytes = 0;
-  /** How far the first message is sent: bytes of its prefix, the next piece, and bytes of that piece. */
+  /** How far the first message is sent: bytes of its prefix, the next chunk, and bytes of that chunk. */
   #prefixSent = 0;
   #piece = 0;
   #pieceSent = 0;

@@ -4,7 +4,7 @@
  *
  *     socket -- Connection --+-- Stream: a call -- handler
  *                            +-- Stream: a call -- handler
- *                Transmitter: what all of them send, one write a turn
+ *                Transmitter: what all of them send, batched into one write
  */
 
 import { Socket } from 'node:net';

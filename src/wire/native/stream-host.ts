@@ -21,9 +21,9 @@ export interface OpenStream {
   openWindow(bytes: number): boolean;
   /** The client has reset the stream or is gone: nothing more can be sent. */
   cancel(): void;
-  /** The server is stopping: a conversation ends in order. */
+  /** The server shuts down: a bidirectional stream ends gracefully. */
   leave(): void;
-  /** The server has stopped: client and handler are told that the call is over. */
+  /** The grace period is over: ends the call for client and handler. */
   breakOff(): void;
 }
 
@@ -32,8 +32,8 @@ export interface CallStream extends OpenStream, CallContext, DuplexStream {
   /** Sends one message and ends the call. */
   answer(message: Message): void;
   /**
-   * Ends a call that cannot go on, by the client's fault or the server's. The client gets the status after what was
-   * written, and the handler hears that the call is over.
+   * Ends a call that cannot continue, by the client's fault or the server's. The client gets the status after what was
+   * written, and the handler is notified that the call is over.
    */
   refuse(status: CallStatus): void;
 }

@@ -3,7 +3,7 @@
  *
  *                      client                            server
  *     begins           HEADERS                           (headers go out before the first message, or with the status)
- *     goes on          DATA ...                          DATA ...
+ *     continues        DATA ...                          DATA ...
  *     half-closes      END_STREAM                        -
  *     ends             -                                 HEADERS with END_STREAM: the status
  *                      RST_STREAM, deadline, lost        (RST_STREAM): cancelled
@@ -35,10 +35,10 @@ export interface Route {
   readonly observer: MethodObserver;
 }
 
-/** How long a half-close waits before the handler hears of it, because a reset may follow at once. */
+/** How long a half-close waits before it reaches the handler, because a reset may follow at once. */
 const HALF_CLOSE_MS = 5;
 
-/** What a buffered piece costs beside its bytes. */
+/** What a buffered chunk costs beside its bytes. */
 const HELD_COST_BYTES = 128;
 
 const CANCELLED: CallStatus = { code: Status.canceled, message: 'cancelled' };
@@ -62,9 +62,9 @@ export class Stream implements CallStream, Sender {
 
   // Receiving.
   #receiveWindow = STREAM_WINDOW_BYTES;
-  /** Half-closed by the client: 'halfClosing' until the handler has been told. */
+  /** Half-closed by the client: 'halfClosing' until the handler was notified. */
   #input: 'open' | 'halfClosing' | 'halfClosed' = 'open';
-  /** 'resuming': content that was held is delivered at the end of this turn. */
+  /** 'resuming': content that was held is delivered in a microtask. */
   #delivery: 'flowing' | 'paused' | 'resuming' = 'flowing';
   /** Content that arrived while the handler had paused the stream. */
   #held: Fifo<Buffer> | undefined;
@@ -134,7 +134,7 @@ export class Stream implements CallStream, Sender {
     else this.#soon(listener);
   }
 
-  /** Runs a listener in a turn of its own. Only this class can catch what it throws there. */
+  /** Runs a listener in a microtask. Only this class can catch what it throws there. */
   #soon(listener: () => void): void {
     queueMicrotask(() => this.#host.guarded(this, listener));
   }
@@ -189,7 +189,8 @@ export class Stream implements CallStream, Sender {
   halfClose(): void {
     this.#input = 'halfClosing';
     if (this.#route.method.kind !== 'duplex') return this.#deliverHalfClose();
-    // Node's client ends a stream that it cancels and resets it one turn later. That is not a half-close.
+    // Node's client ends a stream that it cancels and resets it one event-loop iteration later. That is not a
+    // half-close.
     this.#host.clock.after(HALF_CLOSE_MS, () => this.#host.defer(() => this.#deliverHalfClose()));
     return undefined;
   }
@@ -213,7 +214,7 @@ export class Stream implements CallStream, Sender {
     this.#account();
   }
 
-  /** Tells the connection how many received bytes are buffered here. */
+  /** Reports to the connection how many received bytes are buffered here. */
   #account(): void {
     const kept = this.#heldBytes + (this.#held?.length ?? 0) * HELD_COST_BYTES + (this.#reader?.waitingBytes ?? 0);
     if (kept === this.#kept) return;
@@ -425,7 +426,7 @@ export class Stream implements CallStream, Sender {
     const { transmitter } = this.#host;
     if (this.#queue === undefined && transmitter.isOpen) return this.#sendTrailers(status);
     this.#status = status;
-    // If the window is used up, the stream gets its turn when it opens again.
+    // If the window is used up, the stream is served when it opens again.
     if (this.#queue === undefined || this.#sendWindow > 0) transmitter.ready(this);
     return undefined;
   }
@@ -434,12 +435,12 @@ export class Stream implements CallStream, Sender {
     const { transmitter } = this.#host;
     this.#host.sentSomething();
     transmitter.frame(this.#hasSentHeaders ? trailers(status) : trailersOnly(status), this.id);
-    // Tells the client to stop sending, because nobody reads it.
+    // Makes the client stop sending, because nobody reads it.
     if (!this.isHalfClosed) transmitter.resetStream(this.id, ErrorCode.noError);
     this.#host.closed(this);
   }
 
-  /** Updates the count of queued bytes, and lets the handler go on when half of them are sent. */
+  /** Updates the count of queued bytes, and lets the handler continue when half of them are sent. */
   #recount(): void {
     const cost = this.#queue?.cost ?? 0;
     this.#host.transmitter.queued(cost - this.#queueCost);
@@ -447,7 +448,7 @@ export class Stream implements CallStream, Sender {
     if (!this.#isHeldBack || cost > STREAM_QUEUED_BYTES_MAX / 2 || this.#state !== 'open') return;
     this.#isHeldBack = false;
     this.#resumeParts?.();
-    // In a turn of its own, because the handler may write a lot and the output is being made right here.
+    // In a microtask, because the handler may write a lot and the output is being made right here.
     this.#soon(() => {
       if (this.#state === 'open' && this.#pump?.isBusy !== true) this.#onWritable?.();
     });
@@ -512,7 +513,7 @@ export class Stream implements CallStream, Sender {
     this.#onEnded = undefined;
     if (onEnded !== undefined) this.#host.guarded(this, onEnded);
     const seconds = (this.#host.clock.now() - this.startedAt) / 1000;
-    // The call has been answered, even if the observer throws.
+    // The call is complete, even if the observer throws.
     this.#host.guarded(this, () => this.#route.observer.handled(status.code, seconds));
   }
 

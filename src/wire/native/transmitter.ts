@@ -1,14 +1,13 @@
 /**
  * The sending half of a connection.
  *
- *     stream -- small, and nothing waits --------------------------> output --(end of turn)--> socket
- *     stream -- large, or others wait, or the window is used up --> ready     one frame each, in turn
- *     stream -- nothing but its end is left, and the socket is busy --> ending     before the others; needs no window
+ *     stream -- small, and nothing waits --------------------------> output --(after the current work)--> socket
+ *     stream -- large, or others wait, or the window is used up --> ready     one frame each, round-robin
+ *     stream -- only its end is left, and the socket is busy -----> ending    before the others; needs no window
  *
- * While the client keeps up, streams write straight into the output. When it does not, each stream keeps its own data,
- * and the streams that have some stand in `ready`. Each time the socket has taken the last output, the next is made of
- * one frame from each of them. So a small event waits for one frame of each large answer at most, and for the output
- * that is already under way.
+ * While the client keeps up, streams write straight into the output. Under backpressure each stream keeps its own data,
+ * and waits in `ready`. Each time the socket has taken the last output, the next is made of one frame from each of
+ * these streams. So a small event waits for at most one frame of each large response, and for the output in flight.
  */
 
 import type { Duplex } from 'node:stream';
@@ -52,12 +51,13 @@ export class Transmitter {
   /** Called with the reason when nothing more can be sent. */
   readonly #onFailure: (error: unknown) => void;
   #window = WINDOW_BYTES_INITIAL;
-  /** The streams that wait with data, in the order of their turns. */
+  /** The streams that wait with data, in round-robin order. */
   readonly #ready = new Set<Sender>();
   /** The streams that wait without: no window holds them back. */
   readonly #ending = new Set<Sender>();
   /**
-   * The DATA frame at the end of the output, which can still grow: its stream, the place of its header, and its length.
+   * The DATA frame at the end of the output, which can still grow: its stream, the offset of its header, and its
+   * length.
    */
   #openStream = NO_STREAM;
   #openSlab: Buffer = EMPTY;
@@ -89,7 +89,7 @@ export class Transmitter {
     return !this.#isWriting && !this.#isClosed && this.output.bytes < OUTPUT_BYTES_MAX;
   }
 
-  /** Whether a stream may send this many bytes now, as one frame and without waiting for its turn. */
+  /** Whether a stream may send this many bytes now, as one frame and without queueing. */
   isFreeFor(bytes: number): boolean {
     return bytes <= TURN_BYTES_MAX && this.#ready.size === 0 && bytes <= this.#window && this.isOpen;
   }
@@ -104,15 +104,15 @@ export class Transmitter {
     else for (const piece of message) output.add(piece, 0, piece.length);
   }
 
-  /** The caller is about to add output and to call flush(), so that output needs no flush at the end of the turn. */
+  /** The caller is about to add output and to call flush(), so that output needs no scheduled flush. */
   expectFlush(): void {
     this.#isScheduled = true;
   }
 
   /**
    * Writes the header of a DATA frame and returns where its payload, which the caller adds, begins. If the last thing
-   * in the output is a frame of the same stream with room, that frame grows instead: many small messages of a stream
-   * make one frame.
+   * in the output is a frame of the same stream that is not full, that frame grows instead: many small messages of a
+   * stream make one frame.
    */
   dataHeader(streamId: number, bytes: number, roomFor: number): number {
     this.#window -= bytes;
@@ -134,7 +134,7 @@ export class Transmitter {
     return at + FRAME_HEADER_BYTES;
   }
 
-  /** The other end keeps less than HPACK's default table, and must hear that we use none. Once is enough. */
+  /** The other end keeps less than HPACK's default table, and must be informed that we use none. Once is enough. */
   tellTableSize(): void {
     this.#tableSize = this.#tableSize === 'told' ? 'told' : 'due';
   }
@@ -208,7 +208,7 @@ export class Transmitter {
     this.control(type, FrameFlag.ack, 0, payload);
   }
 
-  /** The stream has something to send that must wait for its turn. */
+  /** The stream has something to send that must be queued. */
   ready(sender: Sender): void {
     if (this.#isClosed) return;
     (sender.hasData ? this.#ready : this.#ending).add(sender);
@@ -273,7 +273,7 @@ export class Transmitter {
     listener();
   }
 
-  /** Writes as much as the socket takes. Returns true if there is more than one turn may write. */
+  /** Writes as much as the socket takes. Returns true if there is more than FLUSH_BYTES_MAX. */
   #writeAll(): boolean {
     let bytesLeft = FLUSH_BYTES_MAX;
     while (!this.#isWriting && !this.#isClosed) {
@@ -285,7 +285,7 @@ export class Transmitter {
     return false;
   }
 
-  /** Takes the ends of streams, and one frame of each of the others in turn, until there is enough. */
+  /** Takes the ends of streams, and one frame of each of the others, until there is enough. */
   #fill(): void {
     for (const sender of this.#ending) {
       if (this.output.bytes >= OUTPUT_BYTES_MAX) return;
@@ -295,7 +295,7 @@ export class Transmitter {
     for (const sender of this.#ready) {
       if (this.#window <= 0 || this.output.bytes >= OUTPUT_BYTES_MAX) return;
       this.#ready.delete(sender);
-      // It goes to the end of the line.
+      // It goes to the end of the queue.
       if (sender.sendNext()) this.#ready.add(sender);
     }
   }
