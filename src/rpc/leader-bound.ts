@@ -10,7 +10,7 @@ import { type Clock, ERRORS, type Timer } from '../base/index.ts';
 import type { CallContext, CallStatus, SendStream } from '../wire/index.ts';
 
 /** Checks in a row without a leader that end the streams. etcd's number. */
-export const LOOKS_WITHOUT_LEADER_MAX = 3;
+export const CHECKS_WITHOUT_LEADER_MAX = 3;
 
 const { status, text } = ERRORS.noLeader;
 const NO_LEADER: CallStatus = { code: status, message: text };
@@ -20,7 +20,7 @@ export class LeaderBound {
   readonly #electionMs: number;
   readonly #hasLeader: () => boolean;
   readonly #calls = new Set<LeaderBoundCall>();
-  #looksWithout = 0;
+  #checksWithoutLeader = 0;
   /** Runs while there are such streams. */
   #timer: Timer | undefined;
 
@@ -38,7 +38,7 @@ export class LeaderBound {
       this.#left(bound);
       bound.ended();
     });
-    this.#lookLater();
+    this.#checkLater();
     return bound;
   }
 
@@ -47,15 +47,15 @@ export class LeaderBound {
     if (this.#calls.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#looksWithout = 0;
+    this.#checksWithoutLeader = 0;
   }
 
-  #lookLater(): void {
+  #checkLater(): void {
     this.#timer ??= this.#clock.after(this.#electionMs, () => {
       this.#timer = undefined;
-      this.#looksWithout = this.#hasLeader() ? 0 : this.#looksWithout + 1;
-      if (this.#looksWithout >= LOOKS_WITHOUT_LEADER_MAX) for (const call of this.#calls) call.leaderLost();
-      if (this.#calls.size > 0) this.#lookLater();
+      this.#checksWithoutLeader = this.#hasLeader() ? 0 : this.#checksWithoutLeader + 1;
+      if (this.#checksWithoutLeader >= CHECKS_WITHOUT_LEADER_MAX) for (const call of this.#calls) call.leaderLost();
+      if (this.#calls.size > 0) this.#checkLater();
     });
   }
 }

@@ -17,7 +17,7 @@
 import { EventList } from './event-list.ts';
 import { CHANNEL_BYTES_MAX, CHANNEL_RESPONSES_MAX, COALESCED_BYTES_MAX, RESPONSE_WATCHERS_MAX } from './limits.ts';
 import { Notices } from './notices.ts';
-import { largeRevisionOf, type QueuedResponse, type WatchResponse } from './watch-response.ts';
+import { type QueuedResponse, type WatchResponse } from './watch-response.ts';
 import type { Watcher } from './watcher.ts';
 
 /** bytesOf searches no more watchers in a response than this: it is called for many watchers at a time. */
@@ -68,7 +68,7 @@ export class Channel {
     if (!this.accepts(bytes)) return false;
     const response = this.#response('events', [watcher], list, revision, 0);
     response.bytes = bytes;
-    largeRevisionOf(response)?.retain();
+    response.list.large?.retain();
     this.#append(response);
     return true;
   }
@@ -154,7 +154,7 @@ export class Channel {
     if (before === undefined || last === undefined || before.noticesBefore !== last.noticesBefore) return;
     if (before.list.count + last.list.count > this.#coalescedMax || before.bytes + last.bytes > COALESCED_BYTES_MAX)
       return;
-    if (!haveSameWatchers(before, last) || (largeRevisionOf(before) ?? largeRevisionOf(last)) !== undefined) return;
+    if (!haveSameWatchers(before, last) || (before.list.large ?? last.list.large) !== undefined) return;
     before.list = before.list.concat(last.list);
     before.revision = last.revision;
     before.bytes += last.bytes;
@@ -194,7 +194,7 @@ export class Channel {
       const { next } = response;
       response.next = undefined;
       if (isKept(response)) this.#append(response);
-      else largeRevisionOf(response)?.release();
+      else response.list.large?.release();
       response = next;
     }
   }

@@ -5,6 +5,7 @@
 
 import { type Bytes, STEP_BYTES } from '../base/index.ts';
 import type { Event, History } from '../mvcc/index.ts';
+import type { LargeRevision } from './large-revision.ts';
 
 /** What an event costs beside its KeyValues, in memory and on the wire. */
 const OVERHEAD_BYTES = 16;
@@ -43,7 +44,8 @@ export interface EventChunk {
 }
 
 export class EventList {
-  /** Empty in a LargeEventList. */
+  /** Set in a LargeEventList: its events are in the store, and `events` is empty. */
+  large: LargeRevision | undefined = undefined;
   readonly events: SharedEvent[];
   /** The revisions of the first and of the last event. 0 while there is none. */
   firstRevision = 0;

@@ -2,11 +2,10 @@
 
 export type { ReplicaDescription, WatcherDescription } from './describe.ts';
 export { type EventList, SharedEvent } from './event-list.ts';
-export type { WatchGauges } from './gauges.ts';
-export { WATCH_LATENCY_BOUNDS_MS, type WatchLatencies } from './latencies.ts';
 export * from './limits.ts';
+export { WATCH_LATENCY_BOUNDS_MS, type WatchGauges, type WatchLatencies } from './metrics.ts';
 export type { Pace } from './pace.ts';
-export { ALL_WATCHERS, largeRevisionOf, type WatchResponse } from './watch-response.ts';
+export { ALL_WATCHERS, type WatchResponse } from './watch-response.ts';
 export {
   AUTO_WATCH_ID,
   type WatchRejection,

@@ -138,10 +138,10 @@ function removeNode<T>(tree: Tree<T>, interval: Interval): Tree<T> {
   return balance(tree);
 }
 
-function collectHolding<T>(tree: Tree<T>, key: Key, into: T[]): void {
+function collectContaining<T>(tree: Tree<T>, key: Key, into: T[]): void {
   let node = tree;
   while (node !== undefined && node.maxEnd > key) {
-    collectHolding(node.left, key, into);
+    collectContaining(node.left, key, into);
     if (node.begin > key) return;
     if (node.end > key) into.push(node.value);
     node = node.right;
@@ -182,8 +182,8 @@ export class IntervalTree<T> {
   }
 
   /** Adds to `into` the values of all intervals that contain `key`, in order of (begin, end). */
-  collectHolding(key: Key, into: T[]): void {
-    collectHolding(this.#root, key, into);
+  collectContaining(key: Key, into: T[]): void {
+    collectContaining(this.#root, key, into);
   }
 
   #node(interval: Interval): Tree<T> {

@@ -111,8 +111,8 @@ export class LargeRevision {
 }
 
 /** The events of a large revision in one range. It holds none of them, so its size is 0. */
-export class LargeEventList extends EventList {
-  readonly revision: LargeRevision;
+class LargeEventList extends EventList {
+  readonly #revision: LargeRevision;
   readonly #range: KeyRange;
   /** Set in a filtered list. */
   #type: Event['type'] | undefined = undefined;
@@ -122,7 +122,8 @@ export class LargeEventList extends EventList {
 
   constructor(revision: LargeRevision, { key, end }: KeyRange) {
     super();
-    this.revision = revision;
+    this.large = revision;
+    this.#revision = revision;
     this.#range = { key, end };
     this.firstRevision = revision.main;
     this.lastRevision = revision.main;
@@ -138,13 +139,13 @@ export class LargeEventList extends EventList {
   override chunk(position: number, prevKv: boolean): EventChunk {
     const events: SharedEvent[] = [];
     const from = Math.max(position, this.#from);
-    const to = Math.min(from + this.revision.readMax, this.#to);
+    const to = Math.min(from + this.#revision.readMax, this.#to);
     let bytes = 0;
     for (let sub = from; sub < to; sub++) {
-      const [event] = this.revision.eventsOf(sub, sub + 1);
+      const [event] = this.#revision.eventsOf(sub, sub + 1);
       if (event === undefined || !inRange(this.#range, event.key) || event.type !== (this.#type ?? event.type))
         continue;
-      const shared = this.revision.share(event);
+      const shared = this.#revision.share(event);
       if (prevKv) shared.fetchPrevious();
       bytes += shared.sizeBytes(prevKv);
       if (bytes > STEP_BYTES && events.length > 0) return { events, next: sub };
@@ -154,7 +155,7 @@ export class LargeEventList extends EventList {
   }
 
   protected override filtered(type: Event['type']): EventList {
-    const list = new LargeEventList(this.revision, this.#range);
+    const list = new LargeEventList(this.#revision, this.#range);
     list.#type = type;
     list.#from = this.#from;
     list.#to = this.#to;

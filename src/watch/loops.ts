@@ -11,7 +11,7 @@ import type { Clock, Timer } from '../base/index.ts';
 import { SYNC_PERIOD_MS, VICTIM_RETRY_MS } from './limits.ts';
 
 /** The work of a loop. */
-export interface Rounds {
+export interface LoopWork {
   /** Runs one pass. Returns whether it made progress. */
   pass(): boolean;
   /** Whether there is work, or may be soon. */
@@ -23,14 +23,14 @@ export interface Rounds {
 /** Runs its next pass at the earliest of the requested times. */
 abstract class Loop {
   protected readonly clock: Clock;
-  protected readonly rounds: Rounds;
+  protected readonly rounds: LoopWork;
   #running = false;
   #timer: Timer | undefined = undefined;
   #at = 0;
   /** Whether the failpoint delays a pass. */
   #isHeld = false;
 
-  constructor(clock: Clock, rounds: Rounds) {
+  constructor(clock: Clock, rounds: LoopWork) {
     this.clock = clock;
     this.rounds = rounds;
   }
@@ -91,9 +91,9 @@ export class SyncLoop extends Loop {
 
   protected round(): void {
     const began = this.clock.now();
-    const gotOn = this.rounds.pass();
+    const madeProgress = this.rounds.pass();
     this.#lastPassAt = this.clock.now();
-    if (gotOn) this.runWithin(this.#lastPassAt - began);
+    if (madeProgress) this.runWithin(this.#lastPassAt - began);
     else this.wake();
   }
 }

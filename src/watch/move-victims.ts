@@ -5,8 +5,8 @@
  */
 
 import { VICTIMS_PER_PASS_MAX } from './limits.ts';
-import type { Placement } from './placement.ts';
 import type { WatcherStream } from './watcher.ts';
+import type { WatcherStates } from './watcher-states.ts';
 
 export interface Moved {
   /** How many watchers are no longer victims. */
@@ -16,13 +16,13 @@ export interface Moved {
 }
 
 /** Runs one pass over the streams with victims, round-robin. */
-export function moveVictims(placement: Placement): Moved {
-  const { victimStreams } = placement;
+export function moveVictims(states: WatcherStates): Moved {
+  const { victimStreams } = states;
   let moved = 0;
   // The set changes during the loop.
   for (const stream of Array.from(victimStreams)) {
     if (moved >= VICTIMS_PER_PASS_MAX) return { moved, more: true };
-    const movedHere = moveVictimsOf(placement, stream);
+    const movedHere = moveVictimsOf(states, stream);
     moved += movedHere;
     // A stream that was served goes to the end of the queue.
     if (movedHere > 0 && victimStreams.delete(stream)) victimStreams.add(stream);
@@ -30,15 +30,16 @@ export function moveVictims(placement: Placement): Moved {
   return { moved, more: false };
 }
 
-function moveVictimsOf(placement: Placement, stream: WatcherStream): number {
+function moveVictimsOf(states: WatcherStates, stream: WatcherStream): number {
   let moved = 0;
-  for (let room = stream.room; room > 0; room--) {
+  for (let freeSlots = stream.freeSlots; freeSlots > 0; freeSlots--) {
     const watcher = stream.victims.first;
     if (watcher === undefined) break;
     // The cursor is just after the batch, so the revision before the cursor is the right header.
-    const mayGo = watcher.unsent === undefined ? stream.takesRefused : watcher.send(watcher.unsent, watcher.minRev - 1);
+    const mayGo =
+      watcher.unsent === undefined ? stream.acceptsRejected : watcher.send(watcher.unsent, watcher.minRev - 1);
     if (!mayGo) break;
-    placement.goOn(watcher, watcher.minRev);
+    states.advance(watcher, watcher.minRev);
     moved++;
   }
   return moved;

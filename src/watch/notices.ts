@@ -47,7 +47,7 @@ export class Notices {
   /** Drops the notices of a watcher that is about to end. */
   drop(watcher: Watcher): void {
     // A compacted watcher ends when its cancellation is taken, so that is still here.
-    const count = Number(watcher.bookmarkQueued) + Number(watcher.compacted);
+    const count = Number(watcher.progressQueued) + Number(watcher.compacted);
     if (count === 0) return;
     (this.#gone ??= new Set()).add(watcher);
     this.#dropped(count);

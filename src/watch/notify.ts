@@ -14,26 +14,26 @@ import type { Steps } from '../base/index.ts';
 import type { Event, History, RevisionEvents } from '../mvcc/index.ts';
 import { EventList, SharedEvent } from './event-list.ts';
 import type { LargeRevisions } from './large-revision.ts';
-import type { Placement } from './placement.ts';
 import type { Watcher } from './watcher.ts';
 import type { Bucket, WatcherGroup } from './watcher-group.ts';
+import type { WatcherStates } from './watcher-states.ts';
 
 export class Notifier {
   /** The events that were queued since the start, counted for each watcher. */
   queued = 0;
-  readonly #placement: Placement;
+  readonly #states: WatcherStates;
   readonly #large: LargeRevisions;
   readonly #notifiedMax: number;
 
-  constructor(placement: Placement, large: LargeRevisions, notifiedMax: number) {
-    this.#placement = placement;
+  constructor(states: WatcherStates, large: LargeRevisions, notifiedMax: number) {
+    this.#states = states;
     this.#large = large;
     this.#notifiedMax = notifiedMax;
   }
 
   /** The work for a revision. Undefined if there is none. */
   notify(rev: number, events: RevisionEvents): Steps<void> | undefined {
-    const { synced } = this.#placement;
+    const { synced } = this.#states;
     if (synced.size === 0) return undefined;
     if (events === undefined || events.length > this.#large.readMax) return this.#notifyLarge(synced, rev);
     const lists = match(synced, events, this.#large.history);
@@ -67,14 +67,14 @@ export class Notifier {
   }
 
   #send(bucket: Bucket, begin: number, end: number, events: EventList): void {
-    const { gauges } = this.#placement;
+    const { gauges } = this.#states;
     const before = gauges.pendingEvents;
     const rev = events.lastRevision;
     for (let i = begin; i < end && i < bucket.length; ) {
       const watcher = bucket[i] as Watcher;
       if (watcher.minRev <= rev) {
         if (watcher.send(events, rev)) watcher.minRev = rev + 1;
-        else this.#placement.toVictimHolding(watcher, events);
+        else this.#states.toVictimWithBatch(watcher, events);
       }
       // A victim has left the bucket, and another watcher has its slot.
       if (bucket[i] === watcher) i++;

@@ -17,7 +17,7 @@ import { BACKLOG_EVENTS_MIN, BACKLOG_EVENTS_PER_STREAM, BACKLOG_WAIT_MS_MAX, LAG
 
 export interface Paced {
   /** Events that were queued for synced watchers, and events that were sent. Both are counted since the start. */
-  told(): number;
+  queued(): number;
   sent(): number;
   /** Streams in the send queue. */
   waiting(): number;
@@ -49,18 +49,18 @@ export class Pace {
   onceSent(done: () => void): void {
     const clock = this.#clock;
     const latest = clock.now() + BACKLOG_WAIT_MS_MAX;
-    const look = (): void => {
+    const check = (): void => {
       const excess = this.#excess();
-      if (excess > 0 && clock.now() < latest) return void clock.after(0, look);
+      if (excess > 0 && clock.now() < latest) return void clock.after(0, check);
       // Later revisions wait only for the events that they add.
       this.#excused += Math.max(0, excess);
       return done();
     };
-    clock.after(0, look);
+    clock.after(0, check);
   }
 
   #excess(): number {
-    const unsent = this.#paced.told() - this.#paced.sent();
+    const unsent = this.#paced.queued() - this.#paced.sent();
     const waiting = this.#paced.waiting();
     if (waiting === 0 || unsent < this.#excused) this.#excused = unsent;
     return unsent - this.#excused - Math.max(BACKLOG_EVENTS_MIN, waiting * BACKLOG_EVENTS_PER_STREAM);

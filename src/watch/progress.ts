@@ -15,25 +15,25 @@
  */
 
 import type { Clock, Timer } from '../base/index.ts';
-import type { Placement } from './placement.ts';
 import { Watcher, type WatcherStream } from './watcher.ts';
+import type { WatcherStates } from './watcher-states.ts';
 
 /** Whether a progress notification at the present revision is true and useful for the watcher. */
-function isAllNotified(placement: Placement, watcher: Watcher): boolean {
-  return watcher.state === 'synced' && watcher.minRev <= placement.rev + 1;
+function isUpToDate(states: WatcherStates, watcher: Watcher): boolean {
+  return watcher.state === 'synced' && watcher.minRev <= states.rev + 1;
 }
 
 /**
  * A progress notification for one watcher: now, or when it has caught up. A watcher that starts in the future gets none
  * below its start.
  */
-export function progress(placement: Placement, watcher: Watcher): void {
+export function progress(states: WatcherStates, watcher: Watcher): void {
   if (watcher.state === 'compacted') return;
-  if (placement.bookmarksWait) {
-    placement.askedMeanwhile.add(watcher);
+  if (states.isProgressDeferred) {
+    states.deferredProgress.add(watcher);
     return;
   }
-  if (isAllNotified(placement, watcher)) watcher.stream.bookmark(watcher, placement.rev);
+  if (isUpToDate(states, watcher)) watcher.stream.queueProgress(watcher, states.rev);
   else if (watcher.state !== 'synced') watcher.progressWanted = true;
 }
 
@@ -41,37 +41,37 @@ export function progress(placement: Placement, watcher: Watcher): void {
 interface Round {
   readonly left: Iterator<Watcher>;
   /** Another request has come. Watchers that were visited before it need another round. */
-  isAskedAgain: boolean;
+  isRequestedAgain: boolean;
 }
 
 /** Requests for all watchers of a stream. There may be very many, so they get their own notifications in steps. */
 export class ProgressRequests {
-  readonly #placement: Placement;
+  readonly #states: WatcherStates;
   readonly #clock: Clock;
   readonly #visitedMax: number;
   /** Served round-robin. */
   readonly #rounds = new Map<WatcherStream, Round>();
-  #nextSlice: Timer | undefined = undefined;
+  #nextStep: Timer | undefined = undefined;
 
-  constructor(placement: Placement, clock: Clock, visitedMax: number) {
-    this.#placement = placement;
+  constructor(states: WatcherStates, clock: Clock, visitedMax: number) {
+    this.#states = states;
     this.#clock = clock;
     this.#visitedMax = visitedMax;
   }
 
   /** Responds for all watchers of the stream. Returns whether that was possible at once. */
   progressAll(stream: WatcherStream): boolean {
-    const placement = this.#placement;
-    if (placement.bookmarksWait) {
-      placement.askedMeanwhile.add(stream);
+    const states = this.#states;
+    if (states.isProgressDeferred) {
+      states.deferredProgress.add(stream);
       return false;
     }
     stream.progressAwaited = true;
-    if (placement.settleProgress(stream)) return true;
-    placement.progressStreams.add(stream);
+    if (states.settleProgress(stream)) return true;
+    states.progressStreams.add(stream);
     const round = this.#rounds.get(stream);
     if (round === undefined) this.#beginRound(stream);
-    else round.isAskedAgain = true;
+    else round.isRequestedAgain = true;
     this.#visitSome();
     return false;
   }
@@ -79,38 +79,38 @@ export class ProgressRequests {
   /**
    * Progress notifications need not wait any more. Handles the requests that came meanwhile, and resumes the rounds.
    */
-  answerAsked(): void {
-    const asked = Array.from(this.#placement.askedMeanwhile);
-    this.#placement.askedMeanwhile.clear();
-    for (const each of asked) {
-      if (each instanceof Watcher) progress(this.#placement, each);
+  resume(): void {
+    const deferred = Array.from(this.#states.deferredProgress);
+    this.#states.deferredProgress.clear();
+    for (const each of deferred) {
+      if (each instanceof Watcher) progress(this.#states, each);
       else this.progressAll(each);
     }
     this.#visitSome();
   }
 
   #beginRound(stream: WatcherStream): void {
-    this.#rounds.set(stream, { left: stream.watchers()[Symbol.iterator](), isAskedAgain: false });
+    this.#rounds.set(stream, { left: stream.watchers()[Symbol.iterator](), isRequestedAgain: false });
   }
 
   #visitSome(): void {
-    if (this.#nextSlice !== undefined || this.#placement.bookmarksWait) return;
-    let room = this.#visitedMax;
+    if (this.#nextStep !== undefined || this.#states.isProgressDeferred) return;
+    let left = this.#visitedMax;
     for (const [stream, round] of this.#rounds) {
       this.#rounds.delete(stream);
       // The stream has ended, or has its notification for all watchers.
       if (!stream.progressAwaited) continue;
       for (let next = round.left.next(); next.done !== true; next = round.left.next()) {
-        progress(this.#placement, next.value);
-        if (--room > 0) continue;
+        progress(this.#states, next.value);
+        if (--left > 0) continue;
         this.#rounds.set(stream, round);
-        this.#nextSlice = this.#clock.after(0, () => {
-          this.#nextSlice = undefined;
+        this.#nextStep = this.#clock.after(0, () => {
+          this.#nextStep = undefined;
           this.#visitSome();
         });
         return;
       }
-      if (round.isAskedAgain) this.#beginRound(stream);
+      if (round.isRequestedAgain) this.#beginRound(stream);
     }
   }
 }

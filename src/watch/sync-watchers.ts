@@ -20,16 +20,16 @@ import { type Clock, SLICE_MS, type Steps } from '../base/index.ts';
 import type { History } from '../mvcc/index.ts';
 import type { LargeRevisions } from './large-revision.ts';
 import { BATCH_REVISIONS_MAX, SYNC_REVISIONS_MAX, WATCHERS_PER_SYNC_MAX } from './limits.ts';
-import type { Placement } from './placement.ts';
 import { SyncWindow } from './sync-window.ts';
 import type { Watcher } from './watcher.ts';
 import { WatcherGroup } from './watcher-group.ts';
+import type { WatcherStates } from './watcher-states.ts';
 
 /** Where the window of a pass begins: at the watcher that has waited longest, or near the present. */
 type Beginning = 'longest' | 'nearest';
 
-export class Syncing {
-  readonly #placement: Placement;
+export class WatcherSync {
+  readonly #states: WatcherStates;
   readonly #history: History;
   readonly #clock: Clock;
   readonly #large: LargeRevisions;
@@ -37,21 +37,21 @@ export class Syncing {
   /** The scan of a large revision. One for each beginning, so that neither delays the passes of the other. */
   readonly #scans = new Map<Beginning, Steps<void>>();
 
-  constructor(placement: Placement, large: LargeRevisions, clock: Clock) {
-    this.#placement = placement;
+  constructor(states: WatcherStates, large: LargeRevisions, clock: Clock) {
+    this.#states = states;
     this.#history = large.history;
     this.#clock = clock;
     this.#large = large;
   }
 
   get hasWork(): boolean {
-    return this.#placement.unsynced.size > 0 || this.#scans.size > 0;
+    return this.#states.unsynced.size > 0 || this.#scans.size > 0;
   }
 
   /** Runs one pass. Returns how many watchers it served, or 1 for a step of a scan: 0 only if none was behind. */
   pass(): number {
     this.#beginning = this.#beginning === 'longest' ? 'nearest' : 'longest';
-    const { rev, unsynced } = this.#placement;
+    const { rev, unsynced } = this.#states;
     // When no other watcher is behind, every pass scans.
     const [other] = unsynced.size === 0 ? this.#scans.keys() : [];
     const scanning = this.#scans.has(this.#beginning) ? this.#beginning : other;
@@ -59,8 +59,8 @@ export class Syncing {
 
     const { compactRevision } = this.#history;
     const { watchers, compacted } = unsynced.choose(WATCHERS_PER_SYNC_MAX, rev, compactRevision);
-    for (const watcher of compacted) this.#placement.toCompacted(watcher, compactRevision);
-    const ready = watchers.filter((watcher) => isReady(this.#placement, watcher));
+    for (const watcher of compacted) this.#states.toCompacted(watcher, compactRevision);
+    const ready = watchers.filter((watcher) => isReady(this.#states, watcher));
     const gone = compacted.length + watchers.length - ready.length;
     if (ready.length === 0) return gone;
     const begin = windowBegin(ready, this.#beginning, rev);
@@ -75,16 +75,16 @@ export class Syncing {
 
   #readWindow(ready: readonly Watcher[], begin: number): number {
     const deadline = this.#clock.now() + SLICE_MS;
-    const end = Math.min(begin + SYNC_REVISIONS_MAX, this.#placement.rev + 1);
+    const end = Math.min(begin + SYNC_REVISIONS_MAX, this.#states.rev + 1);
     const window = new SyncWindow(this.#history, end, () => this.#clock.now() >= deadline);
     for (const watcher of ready) {
       if (watcher.minRev < begin || watcher.minRev >= window.end) continue;
-      this.#placement.unsynced.delete(watcher);
+      this.#states.unsynced.delete(watcher);
       window.add(watcher);
     }
     const served = window.size;
     window.read(begin, (revision) => this.#large.isLarge(revision));
-    window.handOver(this.#placement);
+    window.handOver(this.#states);
     return served;
   }
 
@@ -101,35 +101,35 @@ export class Syncing {
 
   /** The watchers leave the queue until the scan ends. Then they get the revision, and continue after it. */
   *#scan(watchers: readonly Watcher[], main: number): Steps<void> {
-    const placement = this.#placement;
+    const states = this.#states;
     const group = new WatcherGroup();
     for (const watcher of watchers) {
-      placement.unsynced.delete(watcher);
+      states.unsynced.delete(watcher);
       group.add(watcher);
     }
-    placement.reading.add(group);
+    states.reading.add(group);
     const revision = this.#large.open(main);
     try {
       for (const [bucket, list] of yield* revision.scan(group)) {
         // Either way the watcher leaves the bucket.
         for (let watcher = bucket.at(-1); watcher !== undefined; watcher = bucket.at(-1)) {
-          if (watcher.send(list, placement.rev)) placement.goOn(watcher, main + 1);
-          else placement.toVictim(watcher);
+          if (watcher.send(list, states.rev)) states.advance(watcher, main + 1);
+          else states.toVictim(watcher);
         }
       }
-      for (const watcher of group) placement.goOn(watcher, main + 1);
+      for (const watcher of group) states.advance(watcher, main + 1);
     } finally {
       revision.release();
-      placement.reading.delete(group);
-      for (const watcher of group) placement.toUnsynced(watcher);
+      states.reading.delete(group);
+      for (const watcher of group) states.toUnsynced(watcher);
     }
   }
 }
 
 /** Whether there is history for the watcher and a free slot in its channel. If not, it is moved to where it belongs. */
-function isReady(placement: Placement, watcher: Watcher): boolean {
-  if (watcher.minRev > placement.rev) placement.toSynced(watcher);
-  else if (watcher.stream.room === 0) placement.toVictim(watcher);
+function isReady(states: WatcherStates, watcher: Watcher): boolean {
+  if (watcher.minRev > states.rev) states.toSynced(watcher);
+  else if (watcher.stream.freeSlots === 0) states.toVictim(watcher);
   else return true;
   return false;
 }

@@ -8,13 +8,13 @@
 import type { Event, History } from '../mvcc/index.ts';
 import { SharedEvent } from './event-list.ts';
 import { SYNC_BYTES_MAX } from './limits.ts';
-import type { Placement } from './placement.ts';
 import type { Watcher } from './watcher.ts';
 import { WatcherBatch } from './watcher-batch.ts';
 import { type Bucket, WatcherGroup } from './watcher-group.ts';
+import type { WatcherStates } from './watcher-states.ts';
 
 /** Events between two readings of the clock, which costs more than a small event. An empty revision counts as one. */
-const EVENTS_PER_LOOK = 16;
+const EVENTS_PER_CLOCK_READ = 16;
 
 /** Watchers that get the same events. */
 interface Alike {
@@ -34,7 +34,7 @@ export class SyncWindow {
   /** How many watchers have a batch that takes no more events. */
   #full = 0;
   #bytes = 0;
-  #eventsSinceLook = 0;
+  #eventsSinceClockRead = 0;
   /** The revision after the window. Until the window has been read: the furthest that it may reach. */
   end: number;
 
@@ -60,28 +60,28 @@ export class SyncWindow {
         return;
       }
       const events = this.#history.eventsOf(revision);
-      this.#eventsSinceLook += Math.max(1, events.length);
+      this.#eventsSinceClockRead += Math.max(1, events.length);
       for (const event of events) this.#match(event);
     }
   }
 
   /** Sends each watcher its batch and moves its cursor. */
-  handOver(placement: Placement): void {
+  handOver(states: WatcherStates): void {
     for (const watcher of this.#group) {
       const batch = this.#batches.get(watcher);
       // The channel is full after all. The watcher reads this again later.
-      if (batch !== undefined && !watcher.send(batch.events, placement.rev)) {
-        placement.toVictim(watcher);
+      if (batch !== undefined && !watcher.send(batch.events, states.rev)) {
+        states.toVictim(watcher);
         continue;
       }
-      placement.goOn(watcher, batch?.moreRev ?? Math.max(watcher.minRev, this.end));
+      states.advance(watcher, batch?.moreRev ?? Math.max(watcher.minRev, this.end));
     }
   }
 
   #isSpent(): boolean {
     if (this.#bytes >= SYNC_BYTES_MAX || this.#full === this.#group.size) return true;
-    if (this.#eventsSinceLook < EVENTS_PER_LOOK) return false;
-    this.#eventsSinceLook = 0;
+    if (this.#eventsSinceClockRead < EVENTS_PER_CLOCK_READ) return false;
+    this.#eventsSinceClockRead = 0;
     return this.#isLate();
   }
 

@@ -1,7 +1,6 @@
 /** The three kinds of responses in a stream's channel. */
 
 import type { EventList } from './event-list.ts';
-import { LargeEventList, type LargeRevision } from './large-revision.ts';
 import type { Watcher } from './watcher.ts';
 
 /** The id that stands for every watcher of the stream. */
@@ -40,9 +39,4 @@ export interface QueuedResponse extends WatchResponse {
   readonly noticesBefore: number;
   /** The next response in its queue. */
   next: QueuedResponse | undefined;
-}
-
-/** The large revision that a response refers to, if any. The one who takes the response releases it. */
-export function largeRevisionOf({ list }: WatchResponse): LargeRevision | undefined {
-  return list instanceof LargeEventList ? list.revision : undefined;
 }

@@ -11,13 +11,12 @@
 import { assert, type KeyRange } from '../base/index.ts';
 import { Channel } from './channel.ts';
 import type { EventList } from './event-list.ts';
-import { FutureStarts } from './future-starts.ts';
 import { CHANNEL_BYTES_MAX, CHANNEL_RESPONSES_LOW } from './limits.ts';
 import { LinkedList } from './linked-list.ts';
+import { FutureStarts, WatchersById } from './stream-watchers.ts';
 import type { WatchResponse } from './watch-response.ts';
 import type { Watchable } from './watchable.ts';
 import { Watcher, type WatcherOptions, type WatcherStream, type WatchReader } from './watcher.ts';
-import { WatchersById } from './watchers-by-id.ts';
 
 export interface WatchRequest {
   /** AUTO_WATCH_ID lets the stream choose one. */
@@ -46,9 +45,9 @@ export class WatchStream implements WatcherStream {
   /**
    * The revision of the queued progress notification for all watchers, or 0, and how many more were requested since.
    */
-  #bookmarkRev = 0;
+  #queuedProgressRev = 0;
   #progressMore = 0;
-  #refusedBytes = 0;
+  #rejectedBytes = 0;
 
   // The next fields are kept by the store (watcher-states.ts, progress.ts).
   #victims: LinkedList<Watcher> | undefined = undefined;
@@ -76,7 +75,7 @@ export class WatchStream implements WatcherStream {
     const watcher = new Watcher(this, id, range, startRev, options);
     this.#watchers.add(watcher);
     this.#watchable.watch(watcher, startRev);
-    if (watcher.state !== 'synced' || watcher.minRev > this.#bookmarkRev + 1) this.#recallBookmark();
+    if (watcher.state !== 'synced' || watcher.minRev > this.#queuedProgressRev + 1) this.#recallProgress();
     return { ok: true, id };
   }
 
@@ -88,7 +87,7 @@ export class WatchStream implements WatcherStream {
     if (watcher.minRev > this.rev() + 1) this.#futureStarts?.delete(watcher.minRev);
     this.#dropped(this.#channel.drop(watcher));
     this.#watchable.cancel(watcher);
-    this.#offerRoom();
+    this.#reportDrained();
     return true;
   }
 
@@ -129,7 +128,7 @@ export class WatchStream implements WatcherStream {
    */
   requestProgressAll(): void {
     if (this.#closed) return;
-    if (this.#bookmarkRev === 0) this.#watchable.progressAll(this);
+    if (this.#queuedProgressRev === 0) this.#watchable.progressAll(this);
     else this.#progressMore++;
   }
 
@@ -141,9 +140,9 @@ export class WatchStream implements WatcherStream {
     const [watcher] = watchers;
     if (kind === 'events') this.#watchable.dequeued(response.list.count * watchers.length, true);
     else if (kind === 'compacted') this.#forget(watcher);
-    else if (watcher !== undefined) watcher.bookmarkQueued = false;
-    else this.#bookmarkTaken();
-    this.#offerRoom();
+    else if (watcher !== undefined) watcher.progressQueued = false;
+    else this.#progressTaken();
+    this.#reportDrained();
     return response;
   }
 
@@ -181,19 +180,19 @@ export class WatchStream implements WatcherStream {
     return (this.#victims ??= new LinkedList());
   }
 
-  get room(): number {
+  get freeSlots(): number {
     return this.#channel.freeSlots;
   }
 
-  get takesRefused(): boolean {
-    return this.#channel.accepts(this.#refusedBytes);
+  get acceptsRejected(): boolean {
+    return this.#channel.accepts(this.#rejectedBytes);
   }
 
   offer(watcher: Watcher, list: EventList, revision: number): boolean {
     if (this.#closed) return true;
     const wasEmpty = this.#channel.length === 0;
     if (!this.#channel.pushEvents(watcher, list, revision)) {
-      this.#refusedBytes = list.sizeBytes(watcher.prevKv);
+      this.#rejectedBytes = list.sizeBytes(watcher.prevKv);
       return false;
     }
     this.#watchable.queued(list.count);
@@ -201,16 +200,16 @@ export class WatchStream implements WatcherStream {
     return true;
   }
 
-  bookmark(watcher: Watcher, revision: number): void {
+  queueProgress(watcher: Watcher, revision: number): void {
     watcher.progressWanted = false;
-    if (watcher.bookmarkQueued || this.#closed) return;
-    watcher.bookmarkQueued = true;
+    if (watcher.progressQueued || this.#closed) return;
+    watcher.progressQueued = true;
     this.#pushNotice('progress', [watcher], revision);
   }
 
-  bookmarkAll(revision: number): void {
-    assert(this.#bookmarkRev === 0, 'two answers for all watchers of a stream');
-    this.#bookmarkRev = revision;
+  queueProgressForAll(revision: number): void {
+    assert(this.#queuedProgressRev === 0, 'two answers for all watchers of a stream');
+    this.#queuedProgressRev = revision;
     this.#pushNotice('progress', [], revision);
   }
 
@@ -228,20 +227,20 @@ export class WatchStream implements WatcherStream {
    * Recalls the queued progress notification for all when a watcher joins for which it is not true. The client would
    * read the creation first, and apply the notification to the new watcher too. It gets another one later.
    */
-  #recallBookmark(): void {
-    if (this.#bookmarkRev === 0) return;
+  #recallProgress(): void {
+    if (this.#queuedProgressRev === 0) return;
     this.#channel.dropProgressForAll();
-    this.#bookmarkRev = 0;
+    this.#queuedProgressRev = 0;
     this.#watchable.progressAll(this);
   }
 
   /** A progress request that came while a notification was queued gets its own, with the current revision. */
-  #bookmarkTaken(): void {
-    const rev = this.#bookmarkRev;
-    this.#bookmarkRev = 0;
+  #progressTaken(): void {
+    const rev = this.#queuedProgressRev;
+    this.#queuedProgressRev = 0;
     if (this.#progressMore === 0) return;
     this.#progressMore--;
-    if (this.#closed) this.bookmarkAll(rev);
+    if (this.#closed) this.queueProgressForAll(rev);
     else this.#watchable.progressAll(this);
   }
 
@@ -255,10 +254,10 @@ export class WatchStream implements WatcherStream {
     if (events > 0) this.#watchable.dequeued(events, false);
   }
 
-  #offerRoom(): void {
+  #reportDrained(): void {
     if (this.#victims === undefined || this.#victims.size === 0) return;
     if (this.#channel.responses <= CHANNEL_RESPONSES_LOW && this.#channel.bytes <= CHANNEL_BYTES_MAX / 2) {
-      this.#watchable.roomIn(this);
+      this.#watchable.drained(this);
     }
   }
 

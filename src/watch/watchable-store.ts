@@ -27,23 +27,23 @@ import {
   describeSlowest,
   describeWatchers,
   type ReplicaDescription,
+  StreamsByReader,
   type WatcherDescription,
 } from './describe.ts';
-import type { WatchGauges } from './gauges.ts';
 import { LargeRevisions } from './large-revision.ts';
-import { WatchLatencies } from './latencies.ts';
 import { WATCH_LIMITS, type WatchLimits } from './limits.ts';
 import { SyncLoop, VictimLoop } from './loops.ts';
+import type { WatchGauges } from './metrics.ts';
+import { WatchLatencies } from './metrics.ts';
 import { moveVictims } from './move-victims.ts';
 import { Notifier } from './notify.ts';
 import { Pace } from './pace.ts';
-import { Placement } from './placement.ts';
 import { ProgressRequests, progress } from './progress.ts';
-import { StreamsByReader } from './streams-by-reader.ts';
-import { Syncing } from './sync-watchers.ts';
+import { WatcherSync } from './sync-watchers.ts';
 import { WatchStream } from './watch-stream.ts';
 import type { Watchable } from './watchable.ts';
 import type { Watcher, WatcherStream, WatchReader } from './watcher.ts';
+import { WatcherStates } from './watcher-states.ts';
 
 export interface WatchableStoreOptions {
   readonly failpoints?: Failpoints | undefined;
@@ -76,10 +76,10 @@ export class WatchableStore implements Watchable {
   sendTurns: SendTurns = { given: 0, wanted: 0 };
   readonly #history: History;
   readonly #clock: Clock;
-  readonly #placement: Placement;
+  readonly #states: WatcherStates;
   readonly #notifier: Notifier;
   readonly #requests: ProgressRequests;
-  readonly #syncing: Syncing;
+  readonly #syncing: WatcherSync;
   readonly #syncLoop: SyncLoop;
   readonly #victimLoop: VictimLoop;
   readonly #failpoints: Failpoints | undefined;
@@ -95,16 +95,16 @@ export class WatchableStore implements Watchable {
     this.#clock = clock;
     this.#failpoints = failpoints;
     this.limits = limits;
-    this.#placement = new Placement(clock, history.currentRevision);
+    this.#states = new WatcherStates(clock, history.currentRevision);
     this.#large = new LargeRevisions(history, clock, limits.readMax);
-    this.#notifier = new Notifier(this.#placement, this.#large, limits.notifiedMax);
+    this.#notifier = new Notifier(this.#states, this.#large, limits.notifiedMax);
     this.pace = new Pace(clock, {
-      told: () => this.#notifier.queued,
+      queued: () => this.#notifier.queued,
       sent: () => this.gauges.eventsTotal,
       waiting: () => this.sendTurns.wanted - this.sendTurns.given,
     });
-    this.#requests = new ProgressRequests(this.#placement, clock, limits.movedMax);
-    this.#syncing = new Syncing(this.#placement, this.#large, clock);
+    this.#requests = new ProgressRequests(this.#states, clock, limits.movedMax);
+    this.#syncing = new WatcherSync(this.#states, this.#large, clock);
     this.#syncLoop = new SyncLoop(clock, {
       pass: () => this.syncWatchers() > 0,
       hasWork: () => this.#syncing.hasWork,
@@ -112,7 +112,7 @@ export class WatchableStore implements Watchable {
     });
     this.#victimLoop = new VictimLoop(clock, {
       pass: () => this.moveVictims(),
-      hasWork: () => this.#placement.victimStreams.size > 0,
+      hasWork: () => this.#states.victimStreams.size > 0,
       reach: () => this.#failpoints?.reach('beforeMoveVictims'),
     });
   }
@@ -132,7 +132,7 @@ export class WatchableStore implements Watchable {
 
   /** Opens a stream for one client. The caller closes it. */
   newWatchStream(reader: WatchReader): WatchStream {
-    this.#placement.gauges.watchStreams++;
+    this.#states.gauges.watchStreams++;
     const stream = new WatchStream(this, reader);
     this.#streams.add(stream);
     return stream;
@@ -143,21 +143,21 @@ export class WatchableStore implements Watchable {
    * whether it is done. If not, wait for afterNotified before the next revision, or that call does the rest at once.
    */
   notify(rev: number, events: RevisionEvents): boolean {
-    const placement = this.#placement;
+    const states = this.#states;
     if (this.#unfinished !== undefined) {
       finish(this.#unfinished.steps);
-      this.#notified();
+      this.#endNotification();
     }
-    if (rev !== placement.rev + 1) {
-      throw new InvariantError(`revision ${rev} is applied after ${placement.rev}: watchers would miss some`);
+    if (rev !== states.rev + 1) {
+      throw new InvariantError(`revision ${rev} is applied after ${states.rev}: watchers would miss some`);
     }
-    placement.rev = rev;
+    states.rev = rev;
     const steps = this.#notifier.notify(rev, events);
     if (steps === undefined || steps.next().done === true) {
-      this.#told();
+      this.#afterRevision();
       return true;
     }
-    placement.isTelling = true;
+    states.isNotifying = true;
     this.#unfinished = { steps, done: undefined, timer: this.#nextStep() };
     return false;
   }
@@ -175,10 +175,10 @@ export class WatchableStore implements Watchable {
   restore(): void {
     this.#syncing.abandon();
     this.#large.unpinAll();
-    const isMoving = this.#placement.outdated.length > 0;
-    this.#placement.restore(this.#history.currentRevision);
+    const isMoving = this.#states.outdated.length > 0;
+    this.#states.restore(this.#history.currentRevision);
     // Watchers that have not been notified of the last revision yet read it from history, too.
-    if (this.#unfinished !== undefined) this.#notified();
+    if (this.#unfinished !== undefined) this.#endNotification();
     if (!isMoving) this.#moveOutdated();
   }
 
@@ -191,19 +191,19 @@ export class WatchableStore implements Watchable {
 
   /** Runs one pass over the victims. Returns whether there is more to do at once. The loop calls it. */
   moveVictims(): boolean {
-    const { moved, more } = moveVictims(this.#placement);
+    const { moved, more } = moveVictims(this.#states);
     if (moved > 0) this.#syncLoop.hurry();
     return more;
   }
 
   /** These numbers change as the store works. */
   get gauges(): Readonly<WatchGauges> {
-    return this.#placement.gauges;
+    return this.#states.gauges;
   }
 
   /** Up to `limit` watchers, those that are behind first. */
   describe(limit: number): WatcherDescription[] {
-    return describeWatchers(this.#placement, this.#clock.now(), limit);
+    return describeWatchers(this.#states, this.#clock.now(), limit);
   }
 
   /**
@@ -212,66 +212,66 @@ export class WatchableStore implements Watchable {
    */
   slowest(limit: number, user?: string, key?: Key): WatcherDescription[] {
     const streams = user === undefined ? undefined : this.#streams.ofUser(user);
-    return describeSlowest(this.#placement, this.#clock.now(), limit, { streams, key });
+    return describeSlowest(this.#states, this.#clock.now(), limit, { streams, key });
   }
 
   /** Up to `limit` replicas that follow this store. */
   replicas(limit: number): ReplicaDescription[] {
-    return describeReplicas(this.#placement, this.#streams.replicas, limit);
+    return describeReplicas(this.#states, this.#streams.replicas, limit);
   }
 
   #nextStep(): Timer {
     return this.#clock.after(0, () => {
       const unfinished = this.#unfinished;
       if (unfinished?.steps.next().done === false) unfinished.timer = this.#nextStep();
-      else this.#notified();
+      else this.#endNotification();
     });
   }
 
   /** Ends the unfinished notification. */
-  #notified(): void {
+  #endNotification(): void {
     const unfinished = this.#unfinished;
     this.#unfinished = undefined;
     unfinished?.timer.cancel();
     unfinished?.steps.return();
-    this.#placement.isTelling = false;
-    this.#settled();
+    this.#states.isNotifying = false;
+    this.#resumeProgress();
     unfinished?.done?.();
   }
 
-  #settled(): void {
+  #resumeProgress(): void {
     // Before the requests that were waiting already, so that one progress notification serves both.
-    this.#requests.answerAsked();
-    this.#told();
+    this.#requests.resume();
+    this.#afterRevision();
   }
 
   /** Takes a step in each event-loop iteration until all are moved. */
   #moveOutdated(): void {
-    const isDone = this.#placement.moveOutdated(this.limits.movedMax);
+    const isDone = this.#states.moveOutdated(this.limits.movedMax);
     this.#syncLoop.hurry();
     if (!isDone) this.#clock.after(0, () => this.#moveOutdated());
-    else if (!this.#placement.isTelling) this.#settled();
+    else if (!this.#states.isNotifying) this.#resumeProgress();
   }
 
-  #told(): void {
+  #afterRevision(): void {
     // A stream may have waited only for a watcher that starts in the future.
-    for (const stream of this.#placement.progressStreams) this.#placement.settleProgress(stream);
+    for (const stream of this.#states.progressStreams) this.#states.settleProgress(stream);
     this.#victimLoop.wake();
   }
 
   // ---- Watchable: calls from the streams ----
 
   watch(watcher: Watcher, startRev: number): void {
-    if (this.#placement.begin(watcher, startRev)) this.#syncLoop.wake();
+    if (this.#states.begin(watcher, startRev)) this.#syncLoop.wake();
   }
 
   cancel(watcher: Watcher): void {
-    this.#placement.end(watcher);
+    this.#states.end(watcher);
   }
 
   progress(watcher: Watcher): void {
     this.#failpoints?.hit('beforeProgressIfSync');
-    progress(this.#placement, watcher);
+    progress(this.#states, watcher);
   }
 
   progressAll(stream: WatcherStream): boolean {
@@ -279,28 +279,28 @@ export class WatchableStore implements Watchable {
     return this.#requests.progressAll(stream);
   }
 
-  roomIn(_stream: WatcherStream): void {
+  drained(_stream: WatcherStream): void {
     this.#victimLoop.hurry();
   }
 
   rev(): number {
-    return this.#placement.rev;
+    return this.#states.rev;
   }
 
   queued(events: number): void {
-    this.#placement.gauges.pendingEvents += events;
+    this.#states.gauges.pendingEvents += events;
   }
 
   dequeued(events: number, sent: boolean): void {
-    this.#placement.gauges.pendingEvents -= events;
-    if (sent) this.#placement.gauges.eventsTotal += events;
+    this.#states.gauges.pendingEvents -= events;
+    if (sent) this.#states.gauges.eventsTotal += events;
   }
 
   streamClosed(stream: WatcherStream, watchers: Iterable<Watcher>): void {
-    this.#placement.gauges.watchStreams--;
+    this.#states.gauges.watchStreams--;
     this.#streams.delete(stream);
-    this.#placement.progressStreams.delete(stream);
-    this.#placement.askedMeanwhile.delete(stream);
+    this.#states.progressStreams.delete(stream);
+    this.#states.deferredProgress.delete(stream);
     stream.progressAwaited = false;
     this.#ended.push(watchers[Symbol.iterator]());
     if (this.#ended.length === 1) this.#endSome();
@@ -310,7 +310,7 @@ export class WatchableStore implements Watchable {
     let left = this.limits.movedMax;
     for (let watchers = this.#ended.shift(); watchers !== undefined; watchers = this.#ended.shift()) {
       for (let next = watchers.next(); next.done !== true; next = watchers.next()) {
-        this.#placement.end(next.value);
+        this.#states.end(next.value);
         if (--left > 0) continue;
         this.#ended.unshift(watchers);
         this.#clock.after(0, () => this.#endSome());

@@ -93,7 +93,7 @@ export class WatcherGroup implements Iterable<Watcher> {
   bucketsOf(key: Key): Bucket[] {
     const bucket = this.#byKey.get(key);
     const buckets = bucket === undefined ? [] : [bucket];
-    this.#byRange.collectHolding(key, buckets);
+    this.#byRange.collectContaining(key, buckets);
     return buckets;
   }
 

@@ -56,12 +56,12 @@ export interface WatcherStream {
   /** A progress request waits until all watchers are synced. */
   progressAwaited: boolean;
   /** How many more small responses with events the channel would accept. */
-  readonly room: number;
+  readonly freeSlots: number;
   /**
    * Whether the channel would accept the response that it rejected last. Until then, a victim without a batch would
    * read its events again and again for nothing.
    */
-  readonly takesRefused: boolean;
+  readonly acceptsRejected: boolean;
   /** Bytes of the events that wait in the channel for one watcher. */
   queuedBytesOf(watcher: Watcher): number;
   /** Notes that the watcher was created with a start in the future. */
@@ -77,9 +77,9 @@ export interface WatcherStream {
    * Queues a progress notification for one watcher, unless one is queued already. That one is enough: it is a periodic
    * one, or one for all watchers follows.
    */
-  bookmark(watcher: Watcher, revision: number): void;
+  queueProgress(watcher: Watcher, revision: number): void;
   /** Queues a progress notification for all watchers. None may be queued: a second one could not be recalled. */
-  bookmarkAll(revision: number): void;
+  queueProgressForAll(revision: number): void;
   /** Queues the cancellation of a watcher whose history is gone. Its id is free once the response has been taken. */
   announceCompaction(watcher: Watcher, compactRevision: number): void;
 }
@@ -93,7 +93,7 @@ const PREV_KV = 4;
 const FRAGMENT = 8;
 const RESTORE = 16;
 const PROGRESS_WANTED = 32;
-const BOOKMARK_QUEUED = 64;
+const PROGRESS_QUEUED = 64;
 
 const NOTHING = new EventList();
 
@@ -185,12 +185,12 @@ export class Watcher {
   }
 
   /** A progress notification for this watcher is in the channel. There is never a second one. */
-  get bookmarkQueued(): boolean {
-    return (this.#flags & BOOKMARK_QUEUED) !== 0;
+  get progressQueued(): boolean {
+    return (this.#flags & PROGRESS_QUEUED) !== 0;
   }
 
-  set bookmarkQueued(on: boolean) {
-    this.#set(BOOKMARK_QUEUED, on);
+  set progressQueued(on: boolean) {
+    this.#set(PROGRESS_QUEUED, on);
   }
 
   /** Whether its filters let the event pass. */

@@ -5,8 +5,8 @@ import { unreachable } from '../base/index.ts';
 import type { OnRejected, TlsPolicy } from '../tls/index.ts';
 import { HeldBytes } from './held-bytes.ts';
 import { HttpServer, type HttpServerOptions } from './http/server.ts';
+import type { Place } from './listen.ts';
 import { NativeServer } from './native/server.ts';
-import type { Place } from './place.ts';
 import { PortMux } from './port-mux.ts';
 import type { GrpcServer, GrpcServerOptions, ServeHttp } from './server.ts';
 

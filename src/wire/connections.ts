@@ -3,9 +3,9 @@
 import type { Duplex } from 'node:stream';
 
 /** How long a client may read its last message before its connection is destroyed. */
-const LAST_WORDS_MS = 250;
+const LAST_MESSAGE_MS = 250;
 /** Connections that are destroyed in one event-loop iteration. */
-const CUT_PER_TURN = 100;
+const DESTROYED_PER_ITERATION = 100;
 
 export class Connections {
   readonly #open = new Set<Duplex>();
@@ -33,7 +33,7 @@ export class Connections {
     if (this.#open.size === 0) this.#emptied?.();
   }
 
-  cutWhere(condition: (connection: Duplex) => boolean): void {
+  destroyWhere(condition: (connection: Duplex) => boolean): void {
     for (const connection of this.#open) if (condition(connection)) connection.destroy();
   }
 
@@ -47,7 +47,7 @@ export class Connections {
     return new Promise((resolve) => {
       let timer = setTimeout(() => {
         overdue();
-        timer = setTimeout(() => void this.#cutAll(), LAST_WORDS_MS);
+        timer = setTimeout(() => void this.#destroyAll(), LAST_MESSAGE_MS);
       }, graceMs);
       this.#emptied = () => {
         clearTimeout(timer);
@@ -56,11 +56,11 @@ export class Connections {
     });
   }
 
-  async #cutAll(): Promise<void> {
+  async #destroyAll(): Promise<void> {
     let cut = 0;
     for (const connection of this.#open) {
       connection.destroy();
-      if (++cut % CUT_PER_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
+      if (++cut % DESTROYED_PER_ITERATION === 0) await new Promise((resolve) => setImmediate(resolve));
     }
   }
 }

@@ -29,11 +29,11 @@ export class HeldBytes {
   /**
    * Begins to count for one client. `evict` is called once if it must go: soon, but not within a call of this class.
    */
-  open(sendAway: () => void): Holder {
+  open(evict: () => void): Holder {
     const holder = new Holder(
       (bytes) => this.#add(bytes),
       () => this.#holders.delete(holder),
-      sendAway,
+      evict,
     );
     this.#holders.add(holder);
     return holder;
@@ -42,31 +42,31 @@ export class HeldBytes {
   #add(bytes: number): void {
     this.#bytes += bytes;
     if (bytes <= 0) return;
-    while (this.#bytes > this.#bytesMax && this.#holders.size > 0) this.#sendAwayLargest();
+    while (this.#bytes > this.#bytesMax && this.#holders.size > 0) this.#evictLargest();
   }
 
   /** Scans all clients. That happens once for each client that is evicted, so it is rare. */
-  #sendAwayLargest(): void {
+  #evictLargest(): void {
     let largest: Holder | undefined;
     for (const holder of this.#holders) if (holder.bytes > (largest?.bytes ?? -1)) largest = holder;
     if (largest === undefined) return;
     largest.close();
-    queueMicrotask(largest.sendAway);
+    queueMicrotask(largest.evict);
   }
 }
 
 /** The bytes held for one client. */
 export class Holder {
-  readonly sendAway: () => void;
+  readonly evict: () => void;
   readonly #total: (bytes: number) => void;
   readonly #leave: () => void;
   #bytes = 0;
   #isClosed = false;
 
-  constructor(total: (bytes: number) => void, leave: () => void, sendAway: () => void) {
+  constructor(total: (bytes: number) => void, leave: () => void, evict: () => void) {
     this.#total = total;
     this.#leave = leave;
-    this.sendAway = sendAway;
+    this.evict = evict;
   }
 
   get bytes(): number {

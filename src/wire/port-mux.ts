@@ -17,8 +17,8 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { addressOf, type OnRejected, TLS_HANDSHAKE, TlsAcceptor, type TlsPolicy } from '../tls/index.ts';
 import { Connections } from './connections.ts';
+import { listenAt, type Place } from './listen.ts';
 import { PREFACE } from './native/frame.ts';
-import { listenAt, type Place } from './place.ts';
 
 /** How long a client may take to show which protocol it speaks. */
 export const SNIFF_MS_MAX = 10_000;
@@ -47,7 +47,7 @@ export class PortMux {
   readonly #server: Server;
   readonly #protocols: readonly string[];
   /** One for all connections, except on a Unix socket: see #acceptorFor. */
-  readonly #doors = new Set<TlsAcceptor>();
+  readonly #acceptors = new Set<TlsAcceptor>();
   readonly #onRejected: OnRejected;
   /** Connections that have not shown their protocol yet. */
   readonly #undecided = new Connections();
@@ -60,7 +60,7 @@ export class PortMux {
       { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: TCP_KEEPALIVE_MS },
       (socket) => {
         if (options.tls === undefined || options.takesPlain === true) this.accept(socket);
-        else this.#doorFor(socket, options.tls).accept(socket);
+        else this.#acceptorFor(socket, options.tls).accept(socket);
       },
     );
     const { connectionsMax } = options;
@@ -88,7 +88,7 @@ export class PortMux {
    */
   async close(): Promise<void> {
     this.#server.close();
-    for (const door of this.#doors) door.close();
+    for (const acceptor of this.#acceptors) acceptor.close();
     await this.#undecided.close(0);
   }
 
@@ -135,7 +135,7 @@ export class PortMux {
 
   /** Puts back the bytes that were read; they are delivered first. */
   #secure(socket: Socket, tls: TlsPolicy): void {
-    this.#doorFor(socket, tls).accept(socket);
+    this.#acceptorFor(socket, tls).accept(socket);
     socket.resume();
   }
 
@@ -143,13 +143,13 @@ export class PortMux {
    * The TLS acceptor identifies connections by their addresses, and on a Unix socket all have the same. So each gets
    * its own acceptor there, which costs a millisecond.
    */
-  #doorFor(socket: Socket, tls: TlsPolicy): TlsAcceptor {
+  #acceptorFor(socket: Socket, tls: TlsPolicy): TlsAcceptor {
     const isUnix = socket.remoteAddress === undefined;
-    const [shared] = this.#doors;
+    const [shared] = this.#acceptors;
     if (shared !== undefined && !isUnix) return shared;
-    const door = new TlsAcceptor(tls, this.#protocols, (secured) => this.accept(secured), this.#onRejected);
-    this.#doors.add(door);
-    if (isUnix) socket.once('close', () => this.#doors.delete(door));
-    return door;
+    const acceptor = new TlsAcceptor(tls, this.#protocols, (secured) => this.accept(secured), this.#onRejected);
+    this.#acceptors.add(acceptor);
+    if (isUnix) socket.once('close', () => this.#acceptors.delete(acceptor));
+    return acceptor;
   }
 }

@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { Status } from '../../src/base/index.ts';
 import { ServingState, services } from '../../src/rpc/index.ts';
-import { LeaderBound, LOOKS_WITHOUT_LEADER_MAX } from '../../src/rpc/leader-bound.ts';
+import { CHECKS_WITHOUT_LEADER_MAX, LeaderBound } from '../../src/rpc/leader-bound.ts';
 import { WatchableStore } from '../../src/watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream, SendStream } from '../../src/wire/index.ts';
 import { FakeMember } from '../support/fake-member.ts';
@@ -79,17 +79,17 @@ class Fake extends FakeCall {
   }
 }
 
-const looks = (count: number): void => {
+const checks = (count: number): void => {
   for (let i = 0; i < count; i++) clock.advance(ELECTION_MS);
 };
 
 test('a stream ends after a time without a leader, and its handler is told', () => {
   const fake = new Fake();
-  looks(10);
+  checks(10);
   hasLeader = false;
-  looks(LOOKS_WITHOUT_LEADER_MAX - 1);
+  checks(CHECKS_WITHOUT_LEADER_MAX - 1);
   expect([fake.statuses, fake.seen.cancelled]).toEqual([[], false]);
-  looks(1);
+  checks(1);
   expect(fake.statuses).toEqual([{ code: Status.unavailable, message: 'etcdserver: no leader' }]);
   expect([fake.seen.cancelled, fake.cancellations]).toEqual([true, 1]);
   fake.leave();
@@ -108,9 +108,9 @@ test('a leader in between restarts the time', () => {
   const fake = new Fake();
   for (let i = 0; i < 5; i++) {
     hasLeader = false;
-    looks(LOOKS_WITHOUT_LEADER_MAX - 1);
+    checks(CHECKS_WITHOUT_LEADER_MAX - 1);
     hasLeader = true;
-    looks(1);
+    checks(1);
   }
   expect(fake.statuses).toEqual([]);
 });
@@ -120,7 +120,7 @@ test('all bound streams end together, except those that have ended before', () =
   fakes[1].leave();
   expect(fakes[1].cancellations).toBe(1);
   hasLeader = false;
-  looks(LOOKS_WITHOUT_LEADER_MAX);
+  checks(CHECKS_WITHOUT_LEADER_MAX);
   expect(fakes.map(({ statuses }) => statuses.length)).toEqual([1, 0, 1]);
 });
 
@@ -128,13 +128,13 @@ test('without bound streams nothing is checked, and the next one has the whole t
   expect(clock.nextAt()).toBeUndefined();
   hasLeader = false;
   const first = new Fake();
-  looks(LOOKS_WITHOUT_LEADER_MAX - 1);
+  checks(CHECKS_WITHOUT_LEADER_MAX - 1);
   first.leave();
   expect(clock.nextAt()).toBeUndefined();
   const second = new Fake();
-  looks(LOOKS_WITHOUT_LEADER_MAX - 1);
+  checks(CHECKS_WITHOUT_LEADER_MAX - 1);
   expect(second.statuses).toEqual([]);
-  looks(1);
+  checks(1);
   expect(second.statuses).toHaveLength(1);
 });
 
@@ -175,6 +175,6 @@ test('only streams that require a leader are bound to one', () => {
     return statuses;
   });
   member.now = { ...member.now, leader: 0n };
-  looks(LOOKS_WITHOUT_LEADER_MAX);
+  checks(CHECKS_WITHOUT_LEADER_MAX);
   expect(ended).toEqual([[{ code: Status.unavailable, message: 'etcdserver: no leader' }], []]);
 });

@@ -60,10 +60,8 @@ test.each(['run', 'defer', 'soon'] as const)('%s: tasks run in order, and none b
         burst.forEach(add);
         iterate();
       }
-      for (let iterations = 0; done < added; iterations++) {
-        expect(iterations).toBeLessThan(added);
-        iterate();
-      }
+      while (immediates.length > 0) iterate();
+      expect(done).toBe(added);
     }),
   );
 });

@@ -2,7 +2,7 @@
  * Takes responses from a WatchStream as the send loop does, with the events of a large revision read from the store.
  */
 
-import { largeRevisionOf, type SharedEvent, type WatchResponse, type WatchStream } from '../../src/watch/index.ts';
+import { type SharedEvent, type WatchResponse, type WatchStream } from '../../src/watch/index.ts';
 
 export interface TakenResponse extends WatchResponse {
   readonly events: readonly SharedEvent[];
@@ -13,7 +13,7 @@ export interface TakenResponse extends WatchResponse {
 export function takeResponse(stream: WatchStream): TakenResponse | undefined {
   const response = stream.take();
   if (response === undefined) return undefined;
-  const large = largeRevisionOf(response);
+  const large = response.list.large;
   if (large === undefined) return { ...response, events: response.list.events, isLost: false };
   const isLost = !large.isReadable;
   const events: SharedEvent[] = [];

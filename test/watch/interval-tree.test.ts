@@ -71,7 +71,7 @@ test('agrees with a list of intervals, and stays balanced', () => {
         expect(tree.height()).toBeLessThanOrEqual(heightMax(list.entries.length));
         expect(tree.find(interval)).toBe(list.find(interval));
         const holding: number[] = [];
-        tree.collectHolding(interval.begin, holding);
+        tree.collectContaining(interval.begin, holding);
         expect(holding).toEqual(list.holding(interval.begin));
       }
     }),

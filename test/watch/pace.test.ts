@@ -14,13 +14,17 @@ import { FakeHistory } from './fake-history.ts';
 import { FiniteClock } from './finite-clock.ts';
 
 class Bench {
-  told = 0;
+  queued = 0;
   sent = 0;
   waiting = 1;
   applied = 0;
   committed = 0;
   readonly clock = new FiniteClock(1);
-  readonly pace = new Pace(this.clock, { told: () => this.told, sent: () => this.sent, waiting: () => this.waiting });
+  readonly pace = new Pace(this.clock, {
+    queued: () => this.queued,
+    sent: () => this.sent,
+    waiting: () => this.waiting,
+  });
 
   /** The milliseconds that the applier waits, if so many events are sent in each. */
   waitedMs(sentPerMs: number): number {
@@ -38,35 +42,35 @@ class Bench {
 
 test('the applier waits until the events beyond the limit are sent', () => {
   const bench = new Bench();
-  bench.told = BACKLOG_EVENTS_MIN;
+  bench.queued = BACKLOG_EVENTS_MIN;
   expect(bench.waitedMs(100)).toBe(0);
-  bench.told += 500;
+  bench.queued += 500;
   expect(bench.waitedMs(100)).toBe(5);
 });
 
 test('the limit grows with the streams that wait', () => {
   const bench = new Bench();
   bench.waiting = 1000;
-  bench.told = 1000 * BACKLOG_EVENTS_PER_STREAM + 200;
+  bench.queued = 1000 * BACKLOG_EVENTS_PER_STREAM + 200;
   expect(bench.waitedMs(100)).toBe(2);
 });
 
 test('a revision with very many watchers delays one slice, and later slices wait only for what they add', () => {
   const bench = new Bench();
-  bench.told = 1_000_000;
+  bench.queued = 1_000_000;
   expect(bench.waitedMs(100)).toBe(BACKLOG_WAIT_MS_MAX);
   expect(bench.waitedMs(100)).toBe(0);
-  bench.told += 300;
+  bench.queued += 300;
   expect(bench.waitedMs(100)).toBe(3);
 });
 
 test('entries that were held back for long are applied without waiting', () => {
   const bench = new Bench();
-  bench.told = BACKLOG_EVENTS_MIN;
+  bench.queued = BACKLOG_EVENTS_MIN;
   bench.committed = 10;
   const waits = Array.from({ length: 10 }, () => {
     bench.applied++;
-    bench.told += 100;
+    bench.queued += 100;
     return bench.waitedMs(4);
   });
   const slices = LAG_MS_MAX / 25;
@@ -77,11 +81,11 @@ test('entries that were held back for long are applied without waiting', () => {
 
 test('events for clients that do not read are not waited for', () => {
   const bench = new Bench();
-  bench.told = 1_000_000;
+  bench.queued = 1_000_000;
   bench.waiting = 0;
   expect(bench.waitedMs(0)).toBe(0);
   bench.waiting = 1;
-  bench.told += 100;
+  bench.queued += 100;
   expect(bench.waitedMs(0)).toBe(0);
 });
 
@@ -89,7 +93,7 @@ test('history that was sent does not raise the limit', () => {
   const bench = new Bench();
   bench.sent = 1_000_000;
   expect(bench.waitedMs(100)).toBe(0);
-  bench.told += BACKLOG_EVENTS_MIN + 100;
+  bench.queued += BACKLOG_EVENTS_MIN + 100;
   expect(bench.waitedMs(100)).toBe(1);
 });
 

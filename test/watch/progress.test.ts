@@ -3,7 +3,7 @@
 import { expect, test, vi } from 'vitest';
 import { PLAIN, WatchableStore } from '../../src/watch/index.ts';
 import { WATCH_LIMITS } from '../../src/watch/limits.ts';
-import { WatchersById } from '../../src/watch/watchers-by-id.ts';
+import { WatchersById } from '../../src/watch/stream-watchers.ts';
 import { FakeHistory } from './fake-history.ts';
 import { FiniteClock } from './finite-clock.ts';
 

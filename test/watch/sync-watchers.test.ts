@@ -12,8 +12,8 @@ import {
   type WatchLimits,
   type WatchStream,
 } from '../../src/watch/index.ts';
+import { WatchersById } from '../../src/watch/stream-watchers.ts';
 import { WatcherGroup } from '../../src/watch/watcher-group.ts';
-import { WatchersById } from '../../src/watch/watchers-by-id.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { takeResponse } from '../support/take-response.ts';
 import { FakeHistory } from './fake-history.ts';
@@ -212,7 +212,7 @@ test('a watcher whose batch had no room reads it again only when there is room',
   for (const key of keys) watch(stream, 2, key);
   for (let i = 0; i < 5; i++) bench.store.syncWatchers();
   expect([stream.queued, stream.victims.size]).toEqual([2, 1]);
-  expect(stream.room).toBeGreaterThan(0);
+  expect(stream.freeSlots).toBeGreaterThan(0);
   const reads = bench.history.reads;
   for (let i = 0; i < 5; i++) {
     expect(bench.store.moveVictims()).toBe(false);

@@ -53,7 +53,7 @@ export interface ApplierOptions {
 }
 
 /** The outcome for the proposal with this id. */
-interface Told {
+interface Settled {
   readonly id: number;
   readonly outcome: Outcome;
 }
@@ -190,7 +190,7 @@ export class Applier {
   }
 
   async #untilAllNotified(): Promise<void> {
-    await new Promise<void>((told) => this.#options.watchers.afterNotified(told));
+    await new Promise<void>((done) => this.#options.watchers.afterNotified(done));
     this.#allNotified = true;
   }
 
@@ -202,7 +202,7 @@ export class Applier {
     const { clock, state } = this.#options;
     this.#now = clock.now();
     const until = this.#now + SLICE_MS;
-    const outcomes: Told[] = [];
+    const outcomes: Settled[] = [];
     let count = 0;
     let failpoint: PromiseLike<unknown> | undefined;
     for (const entry of this.#queue) {
@@ -216,8 +216,8 @@ export class Applier {
         break;
       }
       count++;
-      const told = this.#applyEntry(entry, request);
-      if (told !== undefined) outcomes.push(told);
+      const settled = this.#applyEntry(entry, request);
+      if (settled !== undefined) outcomes.push(settled);
     }
     if (count > 0) this.#end(count, outcomes);
     return failpoint;
@@ -246,7 +246,7 @@ export class Applier {
   }
 
   /** Removes `count` entries from the queue and reports their outcomes. */
-  #end(count: number, outcomes: readonly Told[]): void {
+  #end(count: number, outcomes: readonly Settled[]): void {
     this.#queue = count === this.#queue.length ? [] : this.#queue.slice(count);
     this.commit();
     for (const { id, outcome } of outcomes) this.#options.proposals.settle(id, outcome);
@@ -260,7 +260,7 @@ export class Applier {
     return this.#options.proposals.own(entry.data) ?? requestOf(entry);
   }
 
-  #applyEntry(entry: Entry, request: Asked | undefined): Told | undefined {
+  #applyEntry(entry: Entry, request: Asked | undefined): Settled | undefined {
     this.#checkFollows(entry);
     if (request !== undefined) {
       const applied = this.#options.state.machine.apply(request.asked, request.by, entry.index);
@@ -278,7 +278,7 @@ export class Applier {
   }
 
   /** The state includes this entry. Passes its events on, and returns the outcome for the proposal. */
-  #applied(entry: Entry, { id, asked }: Asked, applied: Applied): Told {
+  #applied(entry: Entry, { id, asked }: Asked, applied: Applied): Settled {
     this.#index = entry.index;
     this.#term = entry.term;
     if (applied.ok && applied.events?.length !== 0) {

@@ -11,7 +11,7 @@
 import { type Bytes, STEP_BYTES, Status } from '../../base/index.ts';
 import { type EncodedMessage, piecesOf, streamedMessage } from '../../codec/index.ts';
 import type { Scheduler } from '../../scheduler/index.ts';
-import { type EventList, largeRevisionOf, type Watcher, type WatchResponse } from '../../watch/index.ts';
+import { type EventList, type Watcher, type WatchResponse } from '../../watch/index.ts';
 import { CallError, type Message } from '../../wire/index.ts';
 import { type EncodedChunk, FRAGMENT_FIELD, idField, type ResponseEncoder } from './response-encoder.ts';
 
@@ -62,7 +62,7 @@ export class Delivery {
         }
       }
     } finally {
-      largeRevisionOf(response)?.release();
+      response.list.large?.release();
     }
   }
 
@@ -119,14 +119,12 @@ export class Delivery {
   }
 
   #chunk(response: WatchResponse, position: number, prevKv: boolean): EncodedChunk {
-    if (largeRevisionOf(response)?.isReadable === false) throw new CallError(COMPACTED_MEANWHILE);
+    if (response.list.large?.isReadable === false) throw new CallError(COMPACTED_MEANWHILE);
     return this.#encoder.chunk(response.list, position, prevKv);
   }
 }
 
 /** Whether a response is encoded in chunks, rather than at once. */
 export function isChunked(response: WatchResponse): boolean {
-  return (
-    largeRevisionOf(response) !== undefined || (response.bytes > STEP_BYTES && response.watchers[0]?.fragment === true)
-  );
+  return response.list.large !== undefined || (response.bytes > STEP_BYTES && response.watchers[0]?.fragment === true);
 }

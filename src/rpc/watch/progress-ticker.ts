@@ -40,7 +40,7 @@ export class ProgressTicker {
   }
 
   /** These watchers were sent an event. */
-  told(watchers: readonly { readonly id: number }[]): void {
+  sentEventsTo(watchers: readonly { readonly id: number }[]): void {
     const quiet = this.#quiet;
     if (quiet === undefined) return;
     for (const { id } of watchers) if (quiet.has(id)) quiet.set(id, false);

@@ -51,12 +51,12 @@ const SHARE_MESSAGES_MAX = 256;
 
 /** The metadata in which a replica describes itself when it opens its watch. */
 export const REPLICA_METADATA = 'watchraft-replica';
-const INTRODUCTION_MAX = 1000;
+const REPLICA_METADATA_CHARS_MAX = 1000;
 
 /** Reasons not to read the stream, as bits. */
-type Hold = 1 | 2;
-const ANSWERS: Hold = 1;
-const TURN: Hold = 2;
+type PauseReason = 1 | 2;
+const RESPONSES: PauseReason = 1;
+const SCHEDULER: PauseReason = 2;
 
 /** There may be a million of these, so fields that most streams do not need are created on demand. */
 export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
@@ -75,7 +75,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   /** The watchers that have lost their permission since that response was taken. */
   #revoked: Set<Watcher> | undefined;
   /** The stream is read while this is 0. */
-  #holds = 0;
+  #pauses = 0;
   #isWritable = true;
   /** Watchers whose permission must be checked again after a change of auth. Nothing is sent meanwhile. */
   #underReview: Iterator<Watcher> | undefined;
@@ -99,20 +99,20 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
 
   serve(): void {
     this.#service.review.streams.add(this);
-    this.#stream.onMessage((message) => this.#inTurn(() => this.#recvLoop(message)));
+    this.#stream.onMessage((message) => this.#whenScheduled(() => this.#recvLoop(message)));
     // Goes through the scheduler too: an earlier request may be waiting.
-    this.#stream.onHalfClose(() => this.#inTurn(() => this.#halfClosed()));
+    this.#stream.onHalfClose(() => this.#whenScheduled(() => this.#halfClosed()));
     this.#stream.onWritable(() => {
       this.#isWritable = true;
       this.#schedule();
     });
-    this.#call.onEnded(() => this.#over());
+    this.#call.onEnded(() => this.#callEnded());
   }
 
   // ---- WatchReader ----
 
   get replica(): string | undefined {
-    return this.#call.metadata.get(REPLICA_METADATA)?.slice(0, INTRODUCTION_MAX);
+    return this.#call.metadata.get(REPLICA_METADATA)?.slice(0, REPLICA_METADATA_CHARS_MAX);
   }
 
   get peer(): string {
@@ -125,13 +125,13 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
 
   // ---- recvLoop ----
 
-  #inTurn(work: () => void): void {
+  #whenScheduled(work: () => void): void {
     const { scheduler } = this.#service;
     if (scheduler.isFree()) return this.#guarded(work);
-    this.#hold(TURN);
+    this.#pause(SCHEDULER);
     scheduler.defer(() => {
       this.#guarded(work);
-      this.#release(TURN);
+      this.#resume(SCHEDULER);
     });
   }
 
@@ -181,10 +181,10 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     const revision = this.#watchStream.rev();
     // The smallest key: there is no empty one.
     const key = request.key === '' ? '\0' : request.key;
-    if (request.startRevision < 0) return this.#refuse(ERRORS.compacted.text);
+    if (request.startRevision < 0) return this.#reject(ERRORS.compacted.text);
     const range = rangeOf(key, request.rangeEnd);
     const forbidden = this.#permit.rejectionOfCreate(range);
-    if (forbidden !== undefined) return this.#refuse(rejectionOf(forbidden));
+    if (forbidden !== undefined) return this.#reject(rejectionOf(forbidden));
 
     const result = this.#watchStream.watch({
       id: request.watchId,
@@ -192,9 +192,9 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
       startRev: request.startRevision,
       options: request.options,
     });
-    if (!result.ok) return this.#refuse(REJECTIONS[result.rejection]);
+    if (!result.ok) return this.#reject(REJECTIONS[result.rejection]);
     if (request.progressNotify) (this.#progress ??= this.#newTicker()).add(result.id);
-    this.#answer(revision, { watchId: result.id, created: true });
+    this.#respond(revision, { watchId: result.id, created: true });
   }
 
   #newTicker(): ProgressTicker {
@@ -205,8 +205,8 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   }
 
   /** Responds with `created` and `canceled` in one message, without an id. The stream stays open. */
-  #refuse(reason: string): void {
-    this.#answer(this.#watchStream.rev(), { watchId: ALL_WATCHERS, created: true, canceled: true, reason });
+  #reject(reason: string): void {
+    this.#respond(this.#watchStream.rev(), { watchId: ALL_WATCHERS, created: true, canceled: true, reason });
   }
 
   #cancel({ watchId }: WatchCancelRequest): void {
@@ -214,13 +214,13 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     const found = this.#watchStream.cancel(id);
     if (found) this.#progress?.delete(id);
     const control: Control = { watchId, canceled: true };
-    this.#answer(this.#watchStream.rev(), found ? control : { ...control, reason: NO_SUCH_WATCHER });
+    this.#respond(this.#watchStream.rev(), found ? control : { ...control, reason: NO_SUCH_WATCHER });
   }
 
-  #answer(revision: number, control: Control): void {
-    const answer = this.#service.encoder.control(revision, control);
-    if (this.#ctrlStream === undefined) this.#ctrlStream = [answer];
-    else if (this.#ctrlStream.push(answer) >= CONTROL_RESPONSES_MAX) this.#hold(ANSWERS);
+  #respond(revision: number, control: Control): void {
+    const response = this.#service.encoder.control(revision, control);
+    if (this.#ctrlStream === undefined) this.#ctrlStream = [response];
+    else if (this.#ctrlStream.push(response) >= CONTROL_RESPONSES_MAX) this.#pause(RESPONSES);
     this.#schedule();
   }
 
@@ -245,8 +245,8 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   }
 
   #review(): void {
-    for (let asked = 0; this.#underReview !== undefined && !this.#isEnded; asked++) {
-      if (asked === STEP_ITEMS) {
+    for (let checked = 0; this.#underReview !== undefined && !this.#isEnded; checked++) {
+      if (checked === STEP_ITEMS) {
         this.#service.scheduler.defer(() => this.#review());
         return;
       }
@@ -264,7 +264,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     this.#watchStream.cancel(id);
     if (this.#delivery !== undefined) (this.#revoked ??= new Set()).add(watcher);
     this.#progress?.delete(id);
-    this.#answer(this.#watchStream.rev(), { watchId: id, canceled: true, reason: rejectionOf(rejection) });
+    this.#respond(this.#watchStream.rev(), { watchId: id, canceled: true, reason: rejectionOf(rejection) });
   }
 
   // ---- sendLoop ----
@@ -335,11 +335,11 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     return response === undefined ? undefined : this.#deliver(response, sent);
   }
 
-  #nextControl(answers: Message[], sent: Sent): Message | undefined {
-    const control = answers.shift();
-    if (answers.length === 0) {
+  #nextControl(responses: Message[], sent: Sent): Message | undefined {
+    const control = responses.shift();
+    if (responses.length === 0) {
       this.#ctrlStream = undefined;
-      this.#release(ANSWERS);
+      this.#resume(RESPONSES);
     }
     sent.control++;
     return control;
@@ -351,7 +351,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     if (kind === 'progress') sent.progress++;
     else sent.responses += watchers.length;
     sent.events += watchers.length * list.count;
-    if (kind === 'events') this.#progress?.told(watchers);
+    if (kind === 'events') this.#progress?.sentEventsTo(watchers);
     else if (kind === 'compacted') for (const { id } of watchers) this.#progress?.delete(id);
     const { encoder, delivery } = this.#service;
     if (watchers.length <= 1 && !isChunked(response)) return encoder.message(response, watchers[0]?.id ?? ALL_WATCHERS);
@@ -359,22 +359,22 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     return this.#nextMessage(sent);
   }
 
-  #hold(reason: Hold): void {
-    if (this.#holds === 0) this.#stream.pause();
-    this.#holds |= reason;
+  #pause(reason: PauseReason): void {
+    if (this.#pauses === 0) this.#stream.pause();
+    this.#pauses |= reason;
   }
 
-  #release(reason: Hold): void {
-    if (this.#holds === 0) return;
-    this.#holds &= ~reason;
-    if (this.#holds === 0) this.#stream.resume();
+  #resume(reason: PauseReason): void {
+    if (this.#pauses === 0) return;
+    this.#pauses &= ~reason;
+    if (this.#pauses === 0) this.#stream.resume();
   }
 
   /**
    * The call has ended, by either side. When a connection closes, many streams end at once, so the cleanup is
    * scheduled.
    */
-  #over(): void {
+  #callEnded(): void {
     if (this.#isEnded) return;
     // Nothing is sent until then.
     this.#isWritable = false;

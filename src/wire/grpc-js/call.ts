@@ -33,7 +33,7 @@ export class GrpcJsCall implements CallContext {
   /** Ends a bidirectional stream gracefully because the server shuts down. */
   leave: () => void = () => undefined;
   /** Sends the status "server stopped". */
-  tellStopped: () => void = () => undefined;
+  sendStopped: () => void = () => undefined;
 
   /**
    * `onError` gets errors of listeners and observers, which no client must see. `open` has the call while it is open.
@@ -84,31 +84,31 @@ export class GrpcJsCall implements CallContext {
 
   onCancelled(listener: () => void): void {
     if (this.#state === 'open') this.#listeners.push(listener);
-    else if (this.#state === 'cancelled') queueMicrotask(() => this.#tell(listener));
+    else if (this.#state === 'cancelled') queueMicrotask(() => this.#notify(listener));
   }
 
   onEnded(listener: () => void): void {
     if (this.#state === 'open') this.#onEnded = listener;
-    else queueMicrotask(() => this.#tell(listener));
+    else queueMicrotask(() => this.#notify(listener));
   }
 
   /** Ends the call for its handler. `sendStatus` runs before any listener. Does nothing if the call is over. */
-  end(code: Status, tell: () => void): void {
-    if (this.#state === 'open') this.#finish('ended', code, tell);
+  end(code: Status, sendStatus: () => void): void {
+    if (this.#state === 'open') this.#finish('ended', code, sendStatus);
   }
 
   /** The server has stopped: sends the status, then notifies the handler. */
-  breakOff(): void {
-    this.cancel(STOPPED.code, this.tellStopped);
+  abort(): void {
+    this.cancel(STOPPED.code, this.sendStopped);
   }
 
   /** Ends the call without its handler, which is notified after the client. Does nothing if the call is over. */
-  cancel(code: Status, tell: () => void): void {
+  cancel(code: Status, sendStatus: () => void): void {
     if (this.#state !== 'open') return;
     const listeners = this.#listeners;
     this.#finish('cancelled', code, () => {
-      tell();
-      for (const listener of listeners) this.#tell(listener);
+      sendStatus();
+      for (const listener of listeners) this.#notify(listener);
     });
   }
 
@@ -117,17 +117,17 @@ export class GrpcJsCall implements CallContext {
     this.cancel(isLate ? Status.deadlineExceeded : Status.canceled, () => undefined);
   }
 
-  #finish(state: 'cancelled' | 'ended', code: Status, tell: () => void): void {
+  #finish(state: 'cancelled' | 'ended', code: Status, sendStatus: () => void): void {
     this.#state = state;
     this.#listeners = [];
     this.#open.delete(this);
-    tell();
-    this.#tell(() => this.#onEnded?.());
-    this.#tell(() => this.#observer.handled(code, (performance.now() - this.#startedAt) / 1000));
+    sendStatus();
+    this.#notify(() => this.#onEnded?.());
+    this.#notify(() => this.#observer.handled(code, (performance.now() - this.#startedAt) / 1000));
   }
 
   /** The call is over, so an error of its listener cannot end it any more. */
-  #tell(listener: () => void): void {
+  #notify(listener: () => void): void {
     try {
       listener();
     } catch (error) {

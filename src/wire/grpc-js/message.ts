@@ -13,18 +13,18 @@ import type { Message } from '../port.ts';
 
 class Pieces {
   readonly byteLength: number;
-  readonly #pieces: readonly Bytes[];
+  readonly #chunks: readonly Bytes[];
 
-  constructor(pieces: readonly Bytes[]) {
-    this.#pieces = pieces;
-    this.byteLength = lengthOf(pieces);
+  constructor(chunks: readonly Bytes[]) {
+    this.#chunks = chunks;
+    this.byteLength = lengthOf(chunks);
   }
 
   copy(to: Uint8Array, begin: number): void {
     let at = begin;
-    for (const piece of this.#pieces) {
-      to.set(piece, at);
-      at += piece.length;
+    for (const chunk of this.#chunks) {
+      to.set(chunk, at);
+      at += chunk.length;
     }
   }
 }

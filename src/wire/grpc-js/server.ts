@@ -51,7 +51,7 @@ export class GrpcJsServer implements GrpcServer {
     this.#injector.drain(2 * graceMs);
     for (const call of this.#calls) call.leave();
     await this.#connections.close(graceMs, () => {
-      for (const call of this.#calls) call.breakOff();
+      for (const call of this.#calls) call.abort();
     });
     this.#server.forceShutdown();
   }
@@ -83,22 +83,22 @@ export class GrpcJsServer implements GrpcServer {
     return (surface, respond) => {
       const call = new GrpcJsCall(name, surface, observer, this.#options.onError, this.#calls);
       observer.received(surface.request.length);
-      call.tellStopped = () => respond(statusObject(STOPPED));
-      const succeed = (answer: Message): void => {
+      call.sendStopped = () => respond(statusObject(STOPPED));
+      const succeed = (response: Message): void => {
         if (!call.isOpen) return;
         // grpc-js takes only whole messages.
-        if (isStreamed(answer)) return void collected(answer).then(succeed).catch(fail);
-        observer.sent(lengthOf(answer));
-        return call.end(Status.ok, () => respond(null, answer));
+        if (isStreamed(response)) return void collected(response).then(succeed).catch(fail);
+        observer.sent(lengthOf(response));
+        return call.end(Status.ok, () => respond(null, response));
       };
       const fail = (error: unknown): void => {
         const status = this.#statusOf(name, error);
         call.end(status.code, () => respond(statusObject(status)));
       };
       try {
-        const answer = handler(surface.request, call);
-        if (answer instanceof Promise) answer.then(succeed).catch(fail);
-        else succeed(answer);
+        const response = handler(surface.request, call);
+        if (response instanceof Promise) response.then(succeed).catch(fail);
+        else succeed(response);
       } catch (error) {
         fail(error);
       }
@@ -131,7 +131,7 @@ export class GrpcJsServer implements GrpcServer {
   ): grpc.handleBidiStreamingCall<Bytes, Message> {
     return (surface) => {
       const call = new GrpcJsCall(name, surface, observer, this.#options.onError, this.#calls);
-      const fail = (error: unknown): void => stream.refuse(this.#statusOf(name, error));
+      const fail = (error: unknown): void => stream.reject(this.#statusOf(name, error));
       const stream: GrpcJsDuplexStream = new GrpcJsDuplexStream(surface, call, observer, fail);
       try {
         const done = handler(stream, call);

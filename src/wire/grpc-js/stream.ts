@@ -55,7 +55,7 @@ export class GrpcJsSendStream implements SendStream {
     this.#call = call;
     this.#observer = observer;
     this.#failed = failed;
-    call.tellStopped = () => this.#tell(STOPPED);
+    call.sendStopped = () => this.#sendStatus(STOPPED);
   }
 
   write(message: Message): boolean {
@@ -80,12 +80,12 @@ export class GrpcJsSendStream implements SendStream {
 
   end(status: CallStatus = OK): void {
     if (this.#pump.isBusy) this.#pump.end(status);
-    else this.#call.end(status.code, () => this.#tell(status));
+    else this.#call.end(status.code, () => this.#sendStatus(status));
   }
 
   /** Aborts the call: sends the status, then notifies the handler. */
-  refuse(status: CallStatus): void {
-    this.#call.cancel(status.code, () => this.#tell(status));
+  reject(status: CallStatus): void {
+    this.#call.cancel(status.code, () => this.#sendStatus(status));
   }
 
   /** Calls a listener of the handler, unless the call is over. */
@@ -99,7 +99,7 @@ export class GrpcJsSendStream implements SendStream {
   }
 
   /** grpc-js catches this error and sends it as the status of the stream, after what is buffered. */
-  #tell(status: CallStatus): void {
+  #sendStatus(status: CallStatus): void {
     if (status.code === Status.ok) this.#surface.end();
     else this.#surface.emit('error', { code: status.code, details: status.message });
   }
@@ -118,7 +118,7 @@ export class GrpcJsDuplexStream extends GrpcJsSendStream implements DuplexStream
   #onMessage: ((message: Bytes) => void) | undefined;
   #onHalfClose: (() => void) | undefined;
   /** The server is stopping: messages from the client are ignored from here on. */
-  #isLeaving = false;
+  #isShuttingDown = false;
 
   constructor(
     surface: ServerDuplexStream<Bytes, Message>,
@@ -130,23 +130,23 @@ export class GrpcJsDuplexStream extends GrpcJsSendStream implements DuplexStream
     this.#surface = surface;
     this.#failed = failed;
     call.leave = () => {
-      this.#isLeaving = true;
+      this.#isShuttingDown = true;
       this.guarded(() => this.#onHalfClose?.());
     };
     surface.on('data', (message: Bytes) => {
-      if (this.#isLeaving) return;
+      if (this.#isShuttingDown) return;
       observer.received(message.length);
       this.guarded(() => this.#onMessage?.(message));
     });
     // A reset looks like an end at first, until the stream is closed as well: within this event-loop iteration.
     surface.on('end', () =>
       setImmediate(() => {
-        if (!this.#isLeaving) this.guarded(() => this.#onHalfClose?.());
+        if (!this.#isShuttingDown) this.guarded(() => this.#onHalfClose?.());
       }),
     );
   }
 
-  override end(status: CallStatus = this.#isLeaving ? STOPPED : OK): void {
+  override end(status: CallStatus = this.#isShuttingDown ? STOPPED : OK): void {
     super.end(status);
   }
 

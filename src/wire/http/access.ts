@@ -20,7 +20,7 @@ const CORS_HEADERS: Readonly<Record<string, string>> = {
 };
 
 /** Pages below this path show the names of keys. Other pages have only numbers, and may be read under any name. */
-const TELLING_PATH = '/debug/';
+const DEBUG_PATH = '/debug/';
 
 /** Names that nobody can register in the public DNS. So no foreign page can be served under them. */
 const PRIVATE_NAME = /^[^.]+$|\.(?:localhost|internal|home\.arpa|svc|cluster\.local)$/;
@@ -51,7 +51,7 @@ export class HttpAccess {
   /** The response to a request that must not pass; undefined if it may. */
   rejection(headers: IncomingHttpHeaders, path: string, isSecure: boolean): HttpResponse | undefined {
     const { host = '', origin } = headers;
-    if (!isSecure && !this.#isCalledRight(headers, path)) {
+    if (!isSecure && !this.#isHostAllowed(headers, path)) {
       const hint = 'if it should be, add the name to --host-whitelist, or use TLS';
       return plainError(421, `This server is not known as ${JSON.stringify(hostNameOf(host))}: ${hint}.`);
     }
@@ -65,7 +65,7 @@ export class HttpAccess {
     return { ...CORS_HEADERS, 'Access-Control-Allow-Origin': origin, Vary: 'Origin' };
   }
 
-  #isCalledRight(headers: IncomingHttpHeaders, path: string): boolean {
+  #isHostAllowed(headers: IncomingHttpHeaders, path: string): boolean {
     const { host = '' } = headers;
     if (this.#hosts === 'any') return true;
     if (this.#hosts === 'own') return !isFromPage(headers, path) || isKnownHost(host, this.#names);
@@ -100,7 +100,7 @@ export const isOf = (host: string, origin: string): boolean => URL.canParse(orig
 function isFromPage(headers: IncomingHttpHeaders, path: string): boolean {
   if (headers.origin !== undefined || headers['sec-fetch-site'] !== undefined) return true;
   const isScriptable = headers['accept-language'] !== undefined && headers['sec-fetch-mode'] === undefined;
-  return isScriptable && path.startsWith(TELLING_PATH);
+  return isScriptable && path.startsWith(DEBUG_PATH);
 }
 
 function allowed(texts: readonly string[], none: 'any' | 'own', normal: (text: string) => string): Allowed {

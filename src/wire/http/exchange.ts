@@ -24,7 +24,7 @@ export interface HttpExchange {
   /** Sends the status and the headers. Must be called once, first. */
   begin(status: number, headers: Readonly<Record<string, string>>): void;
   /** Sends a chunk. Returns false for backpressure: wait for onWritable before the next one. */
-  write(piece: string | Bytes): boolean;
+  write(chunk: string | Bytes): boolean;
   onWritable(listener: () => void): void;
   end(): void;
   /** The client has disconnected before the end. One listener. */
@@ -96,9 +96,9 @@ export class NodeExchange implements HttpExchange {
     this.#response.flushHeaders();
   }
 
-  write(piece: string | Bytes): boolean {
-    this.#held.add(piece.length);
-    return this.#response.write(piece, () => this.#held.add(-piece.length));
+  write(chunk: string | Bytes): boolean {
+    this.#held.add(chunk.length);
+    return this.#response.write(chunk, () => this.#held.add(-chunk.length));
   }
 
   onWritable(listener: () => void): void {

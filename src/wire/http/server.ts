@@ -63,7 +63,7 @@ export class HttpServer {
     this.#access = options.access ?? new HttpAccess();
     const { headerMsMax = HEADER_MS_MAX, idleMsMax = IDLE_MS_MAX } = options;
     this.#server = createServer({ connectionsCheckingInterval: headerMsMax / 2 }, (request, response) => {
-      void this.#answer(request, response);
+      void this.#respond(request, response);
     });
     this.#server.headersTimeout = headerMsMax;
     this.#server.timeout = idleMsMax;
@@ -88,15 +88,15 @@ export class HttpServer {
   /** Lets responses in flight finish for at most `graceMs`, then closes what is left. */
   close(graceMs: number): Promise<void> {
     this.#closing = true;
-    this.#connections.cutWhere((connection) => !this.#busy.has(connection));
+    this.#connections.destroyWhere((connection) => !this.#busy.has(connection));
     for (const exchange of this.#exchanges) exchange.leave();
     this.#server.close();
     return this.#connections.close(graceMs);
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { socket } = request;
-    if (response.socket === null) await this.#turnOf(response, socket);
+    if (response.socket === null) await this.#afterPipelined(response, socket);
     if (socket.destroyed) return;
     this.#busy.add(socket);
     response.once('close', () => this.#busy.delete(socket));
@@ -106,9 +106,9 @@ export class HttpServer {
     if (rejection === undefined && this.#exchange(request, response, held, cors)) return;
     // Nothing else takes a body; one that comes must not block the connection.
     request.resume();
-    const answer = rejection ?? (await this.#route(request.method ?? '', request.url ?? ''));
+    const result = rejection ?? (await this.#route(request.method ?? '', request.url ?? ''));
     const { status, headers, body } = await compressed(
-      whole(answer, cors),
+      whole(result, cors),
       request.headers['accept-encoding']?.toString(),
     );
     if (this.#closing) response.shouldKeepAlive = false;
@@ -121,7 +121,7 @@ export class HttpServer {
    * Waits until the requests before a pipelined one have their responses. Until then Node would not notify its handler
    * of a disconnect. Never resolves if the client disconnects.
    */
-  async #turnOf(response: ServerResponse, socket: Duplex): Promise<void> {
+  async #afterPipelined(response: ServerResponse, socket: Duplex): Promise<void> {
     const waiting = this.#pipelined.get(socket) ?? { count: 0 };
     this.#pipelined.set(socket, waiting);
     if (++waiting.count > PIPELINED_MAX) socket.destroy();
@@ -172,9 +172,9 @@ export class HttpServer {
     const handler = routes.get(path) ?? routes.get(path.replace(/\/$/, ''));
     if (handler === undefined) {
       const isKnown = this.#options.exchanges?.has(path) === true;
-      const answer = this.#options.missing?.(path);
+      const result = this.#options.missing?.(path);
       return (
-        answer ??
+        result ??
         (isKnown ? plainError(405, 'Method Not Allowed', { Allow: 'POST' }) : plainError(404, '404 page not found'))
       );
     }

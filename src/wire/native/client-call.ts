@@ -10,7 +10,7 @@ import { type Bytes, Status } from '../../base/index.ts';
 import { lengthOf } from '../../codec/index.ts';
 import type { CallStatus, Message } from '../port.ts';
 import { END_OF_STREAM, ErrorCode, WINDOW_BYTES_MAX } from './frame.ts';
-import { STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES, TURN_BYTES_MAX } from './limits.ts';
+import { DATA_FRAME_BYTES_MAX, STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES } from './limits.ts';
 import { MessageReader } from './message-reader.ts';
 import { PREFIX_BYTES, SendQueue } from './send-queue.ts';
 import type { Sender, Transmitter } from './transmitter.ts';
@@ -40,7 +40,7 @@ export class ClientCall implements Sender {
   readonly #queue = new SendQueue();
   #queueCost = 0;
   #sendWindow: number;
-  #isHeldBack = false;
+  #isBackpressured = false;
   #isEnding = false;
   #hasEnded = false;
   /** Bytes received since the server was last allowed more. */
@@ -72,8 +72,8 @@ export class ClientCall implements Sender {
     this.#queue.add(message);
     this.#recount();
     if (this.#sendWindow > 0) transmitter.ready(this);
-    this.#isHeldBack = this.#queueCost >= STREAM_QUEUED_BYTES_MAX;
-    return !this.#isHeldBack;
+    this.#isBackpressured = this.#queueCost >= STREAM_QUEUED_BYTES_MAX;
+    return !this.#isBackpressured;
   }
 
   /** Sends a message at once as far as the server accepts it, and not at the end of the turn. */
@@ -144,7 +144,7 @@ export class ClientCall implements Sender {
 
   sendNext(): boolean {
     const { transmitter } = this.#host;
-    const bytes = Math.max(0, Math.min(this.#queue.bytes, this.#sendWindow, transmitter.window, TURN_BYTES_MAX));
+    const bytes = Math.max(0, Math.min(this.#queue.bytes, this.#sendWindow, transmitter.window, DATA_FRAME_BYTES_MAX));
     if (bytes > 0) {
       this.#sendWindow -= bytes;
       transmitter.dataHeader(this.id, bytes, 0);
@@ -196,8 +196,8 @@ export class ClientCall implements Sender {
     const { cost } = this.#queue;
     this.#host.transmitter.queued(cost - this.#queueCost);
     this.#queueCost = cost;
-    if (!this.#isHeldBack || cost > STREAM_QUEUED_BYTES_MAX / 2) return;
-    this.#isHeldBack = false;
+    if (!this.#isBackpressured || cost > STREAM_QUEUED_BYTES_MAX / 2) return;
+    this.#isBackpressured = false;
     // In a task of its own: the output is being made right here, and the caller may write a lot.
     queueMicrotask(() => {
       if (!this.#isOver) this.#listener.writable?.();

@@ -67,13 +67,13 @@ export interface ConnectionContext {
   readonly held: HeldBytes;
   /** Called for a bug of the server, which ends only the connection where it showed. */
   readonly onError: (error: unknown) => void;
-  readonly answer: (stream: CallStream, method: Method, request: Bytes) => void;
+  readonly dispatch: (stream: CallStream, method: Method, request: Bytes) => void;
   readonly begin: (stream: CallStream, method: Method) => void;
   readonly guarded: (stream: CallStream, listener: () => void) => void;
 }
 
 const PING_PAYLOAD: Buffer = Buffer.from('watchful');
-const FAREWELL_PAYLOAD: Buffer = Buffer.from('farewell');
+const SHUTDOWN_PING_PAYLOAD: Buffer = Buffer.from('farewell');
 const EMPTY: Buffer = Buffer.alloc(0);
 
 export class Connection implements FrameSink, StreamHost {
@@ -94,7 +94,7 @@ export class Connection implements FrameSink, StreamHost {
   readonly #held: Holder;
   #httpStreams = 0;
   /** The time that a client has: for its first SETTINGS, and from GOAWAY to the end. */
-  #patience: Timer;
+  #deadline: Timer;
   #hasSettings = false;
   #block: OpenBlock | undefined;
   /** The stream of the DATA frame that is arriving. */
@@ -108,9 +108,9 @@ export class Connection implements FrameSink, StreamHost {
    * 'goingAway': GOAWAY was sent, and new calls are still served. 'draining': no call begins, and the last one ends the
    * connection. 'over': nothing is read.
    */
-  #state: 'open' | 'leaving' | 'draining' | 'over' = 'open';
+  #state: 'open' | 'goingAway' | 'draining' | 'over' = 'open';
   /** Ends 'goingAway' if the client does not. */
-  #farewell: Timer | undefined;
+  #shutdownTimer: Timer | undefined;
   #hasRest = false;
 
   constructor(context: ConnectionContext, socket: Duplex, peer: Peer) {
@@ -121,7 +121,7 @@ export class Connection implements FrameSink, StreamHost {
     this.#held = context.held.open(() => this.#fail(ErrorCode.enhanceYourCalm, 'too much is waiting to be read'));
     this.transmitter = new Transmitter(socket, context.writes, this.#held, (error) => this.#failed(error));
     this.#pings = new PingPolicy(context.clientPingMinMs);
-    this.#patience = context.clock.after(limits.HANDSHAKE_MS_MAX, () => socket.destroy());
+    this.#deadline = context.clock.after(limits.HANDSHAKE_MS_MAX, () => socket.destroy());
     this.#keepalive = new Keepalive(context.clock, {
       intervalMs: context.keepaliveIntervalMs,
       timeoutMs: context.keepaliveTimeoutMs,
@@ -147,26 +147,26 @@ export class Connection implements FrameSink, StreamHost {
    */
   drain(): void {
     if (this.#state !== 'open') return;
-    this.#state = 'leaving';
+    this.#state = 'goingAway';
     this.transmitter.goAway(STREAM_ID_MAX, ErrorCode.noError, '');
-    this.transmitter.control(FrameType.ping, 0, 0, FAREWELL_PAYLOAD);
-    this.#farewell = this.clock.after(limits.FAREWELL_MS_MAX, () => this.#acceptNoMore());
-    for (const stream of this.#streams.all()) stream.leave();
+    this.transmitter.control(FrameType.ping, 0, 0, SHUTDOWN_PING_PAYLOAD);
+    this.#shutdownTimer = this.clock.after(limits.SHUTDOWN_PING_MS_MAX, () => this.#acceptNoMore());
+    for (const stream of this.#streams.all()) stream.shutDown();
   }
 
   #acceptNoMore(): void {
     if (this.#state === 'over' || this.#state === 'draining') return;
-    this.#farewell?.cancel();
+    this.#shutdownTimer?.cancel();
     this.#state = 'draining';
     this.transmitter.goAway(this.#streams.lastId, ErrorCode.noError, '');
-    for (const stream of this.#streams.all()) stream.leave();
+    for (const stream of this.#streams.all()) stream.shutDown();
     this.#closeIfDone();
   }
 
   /** Ends the calls that are left. */
-  breakOff(): void {
+  abort(): void {
     this.#acceptNoMore();
-    for (const stream of this.#streams.all()) stream.breakOff();
+    for (const stream of this.#streams.all()) stream.abort();
   }
 
   // ---- Receiving ----
@@ -219,16 +219,16 @@ export class Connection implements FrameSink, StreamHost {
     this.#dataId = streamId;
     if (stream === undefined) {
       // Unless the frame was sent before the client knew that the server had ended the stream.
-      if (this.#streams.past(streamId) !== 'cutShort') this.#break(streamId, ErrorCode.streamClosed);
-    } else if (stream.isHalfClosed) this.#break(streamId, ErrorCode.streamClosed);
-    else if (!stream.takeFromWindow(payloadBytes)) this.#break(streamId, ErrorCode.flowControlError);
+      if (this.#streams.past(streamId) !== 'cutShort') this.#streamError(streamId, ErrorCode.streamClosed);
+    } else if (stream.isHalfClosed) this.#streamError(streamId, ErrorCode.streamClosed);
+    else if (!stream.takeFromWindow(payloadBytes)) this.#streamError(streamId, ErrorCode.flowControlError);
     else this.#dataStream = stream;
   }
 
   data(content: Buffer): void {
     if (this.#dataStream === undefined) return;
     if (this.#streams.isAsPromised(this.#dataId, content.length, false)) this.#dataStream.receive(content);
-    else this.#break(this.#dataId, ErrorCode.protocolError);
+    else this.#streamError(this.#dataId, ErrorCode.protocolError);
   }
 
   dataEnd(isEndOfStream: boolean): void {
@@ -268,8 +268,8 @@ export class Connection implements FrameSink, StreamHost {
         return this.#countControl();
       case FrameType.priority:
         if (streamId === 0) throw new ConnectionError(ErrorCode.protocolError, 'PRIORITY of no stream');
-        if (payload.length !== 5) return this.#break(streamId, ErrorCode.frameSizeError);
-        if (dependsOn(payload, 0) === streamId) return this.#break(streamId, ErrorCode.protocolError);
+        if (payload.length !== 5) return this.#streamError(streamId, ErrorCode.frameSizeError);
+        if (dependsOn(payload, 0) === streamId) return this.#streamError(streamId, ErrorCode.protocolError);
         return this.#countControl();
       case FrameType.pushPromise:
         throw new ConnectionError(ErrorCode.protocolError, 'a client that pushes');
@@ -308,8 +308,8 @@ export class Connection implements FrameSink, StreamHost {
     this.#decoder.decode(block);
     const stream = this.#streams.get(streamId);
     if (stream === undefined) this.#expectCrossed(streamId);
-    else if (stream.isHalfClosed) return this.#break(streamId, ErrorCode.streamClosed);
-    else if (!isEndOfStream) return this.#break(streamId, ErrorCode.protocolError);
+    else if (stream.isHalfClosed) return this.#streamError(streamId, ErrorCode.streamClosed);
+    else if (!isEndOfStream) return this.#streamError(streamId, ErrorCode.protocolError);
     if (isEndOfStream) this.#halfClose(streamId, stream);
     return undefined;
   }
@@ -325,20 +325,20 @@ export class Connection implements FrameSink, StreamHost {
   #halfClose(streamId: number, stream: OpenStream | undefined): void {
     if (stream === undefined) this.#streams.ended(streamId);
     else if (this.#streams.isAsPromised(streamId, 0, true)) stream.halfClose();
-    else this.#break(streamId, ErrorCode.protocolError);
+    else this.#streamError(streamId, ErrorCode.protocolError);
   }
 
   #beginStream(streamId: number, isEndOfStream: boolean, head: RequestHead | NoHead): void {
-    if (head === 'malformed') return this.#break(streamId, ErrorCode.protocolError);
-    if (head === 'tooLarge') return this.#break(streamId, ErrorCode.enhanceYourCalm);
+    if (head === 'malformed') return this.#streamError(streamId, ErrorCode.protocolError);
+    if (head === 'tooLarge') return this.#streamError(streamId, ErrorCode.enhanceYourCalm);
     if (this.#state === 'draining' || this.#streams.size >= Math.min(this.#context.streamsMax, limits.STREAMS_MAX)) {
-      return this.#turnAway(streamId);
+      return this.#refuseStream(streamId);
     }
     if ('http' in head) return this.#beginHttp(streamId, isEndOfStream, head.http);
-    if ('httpStatus' in head) return this.#refuse(streamId, isEndOfStream, httpRejection(head.httpStatus));
+    if ('httpStatus' in head) return this.#reject(streamId, isEndOfStream, httpRejection(head.httpStatus));
     const route = this.#context.routes.get(head.path);
-    if (head.rejection !== undefined) return this.#refuse(streamId, isEndOfStream, trailersOnly(head.rejection));
-    if (route === undefined) return this.#refuse(streamId, isEndOfStream, trailersOnly(unknownMethod(head.path)));
+    if (head.rejection !== undefined) return this.#reject(streamId, isEndOfStream, trailersOnly(head.rejection));
+    if (route === undefined) return this.#reject(streamId, isEndOfStream, trailersOnly(unknownMethod(head.path)));
     const stream = new Stream(this, streamId, route, head, this.#peerSettings.streamWindow);
     this.#streams.add(stream, head.contentLength);
     this.#context.begin(stream, route.method);
@@ -348,18 +348,18 @@ export class Connection implements FrameSink, StreamHost {
 
   #beginHttp(streamId: number, isEndOfStream: boolean, { method, url, contentLength }: HttpHead): void {
     const { http } = this.#context;
-    if (http === undefined) return this.#refuse(streamId, isEndOfStream, httpRejection(415));
-    if (this.#httpStreams >= limits.HTTP_STREAMS_MAX) return this.#turnAway(streamId);
+    if (http === undefined) return this.#reject(streamId, isEndOfStream, httpRejection(415));
+    if (this.#httpStreams >= limits.HTTP_STREAMS_MAX) return this.#refuseStream(streamId);
     this.#httpStreams++;
     const stream = new HttpStream(this, streamId, this.#peerSettings.streamWindow);
     this.#streams.add(stream, contentLength);
     if (isEndOfStream) this.#halfClose(streamId, stream);
     // Counted until the response is made, not until it is sent: making it costs the most, and the transmitter counts
     // what waits.
-    void http(method, url).then((answer) => {
+    void http(method, url).then((response) => {
       this.#httpStreams--;
       this.#attempt(() => {
-        if (answer !== 'http1Only') stream.answer(answer, method !== 'HEAD');
+        if (response !== 'http1Only') stream.respond(response, method !== 'HEAD');
         else if (this.#streams.get(streamId) === stream) this.#reset(streamId, ErrorCode.http11Required);
       });
     });
@@ -367,15 +367,15 @@ export class Connection implements FrameSink, StreamHost {
   }
 
   /** Rejects a stream because too many are open. The client may try again. */
-  #turnAway(streamId: number): void {
-    this.#resets.answered();
+  #refuseStream(streamId: number): void {
+    this.#resets.completed();
     this.transmitter.resetStream(streamId, ErrorCode.refusedStream);
   }
 
   /** Rejects a call before it begins. */
-  #refuse(streamId: number, isEndOfStream: boolean, answer: Buffer): void {
-    this.#resets.answered();
-    this.transmitter.frame(answer, streamId);
+  #reject(streamId: number, isEndOfStream: boolean, response: Buffer): void {
+    this.#resets.completed();
+    this.transmitter.frame(response, streamId);
     if (!isEndOfStream) this.transmitter.resetStream(streamId, ErrorCode.noError);
   }
 
@@ -391,7 +391,7 @@ export class Connection implements FrameSink, StreamHost {
   }
 
   /** Ends a stream whose rules the client has broken. */
-  #break(streamId: number, code: ErrorCode): void {
+  #streamError(streamId: number, code: ErrorCode): void {
     this.#dataStream = undefined;
     this.#reset(streamId, code);
     if (this.#resets.isBrokenTooOftenAt(this.clock.now())) throw tooManyResets();
@@ -413,7 +413,7 @@ export class Connection implements FrameSink, StreamHost {
     if (this.#settings.isExceededAt(this.clock.now()))
       throw new ConnectionError(ErrorCode.enhanceYourCalm, 'too many SETTINGS');
     if (isAck) return;
-    if (!this.#hasSettings) this.#patience.cancel();
+    if (!this.#hasSettings) this.#deadline.cancel();
     this.#hasSettings = true;
     const before = this.#peerSettings;
     this.#peerSettings = settingsAfter(payload, before);
@@ -430,7 +430,7 @@ export class Connection implements FrameSink, StreamHost {
     if (streamId !== 0) throw new ConnectionError(ErrorCode.protocolError, 'PING of a stream');
     if (payload.length !== 8) throw new ConnectionError(ErrorCode.frameSizeError, 'PING of a wrong size');
     if ((flags & FrameFlag.ack) !== 0) {
-      if (this.#state === 'leaving' && payload.equals(FAREWELL_PAYLOAD)) this.#acceptNoMore();
+      if (this.#state === 'goingAway' && payload.equals(SHUTDOWN_PING_PAYLOAD)) this.#acceptNoMore();
       return this.#countControl();
     }
     // grpc-go sends a PING for each chunk of a large response that it reads: more than a thousand a second.
@@ -454,8 +454,8 @@ export class Connection implements FrameSink, StreamHost {
       throw new ConnectionError(ErrorCode.protocolError, 'WINDOW_UPDATE of no stream');
     const stream = this.#streams.get(streamId);
     if (stream === undefined) return;
-    if (bytes === 0) this.#break(streamId, ErrorCode.protocolError);
-    else if (!stream.openWindow(bytes)) this.#break(streamId, ErrorCode.flowControlError);
+    if (bytes === 0) this.#streamError(streamId, ErrorCode.protocolError);
+    else if (!stream.openWindow(bytes)) this.#streamError(streamId, ErrorCode.flowControlError);
   }
 
   #expectNoBlock(): void {
@@ -492,8 +492,8 @@ export class Connection implements FrameSink, StreamHost {
     this.#context.reads.defer(task);
   }
 
-  answer(stream: CallStream, method: Method, request: Bytes): void {
-    this.#context.answer(stream, method, request);
+  dispatch(stream: CallStream, method: Method, request: Bytes): void {
+    this.#context.dispatch(stream, method, request);
   }
 
   guarded(stream: CallStream, listener: () => void): void {
@@ -501,7 +501,7 @@ export class Connection implements FrameSink, StreamHost {
   }
 
   closed({ id }: OpenStream): void {
-    this.#resets.answered();
+    this.#resets.completed();
     this.#remove(id);
   }
 
@@ -515,7 +515,7 @@ export class Connection implements FrameSink, StreamHost {
   #closeIfDone(): void {
     if (this.#state !== 'draining' || this.#streams.size > 0) return;
     this.#state = 'over';
-    this.#sayGoodbye();
+    this.#closeGracefully();
   }
 
   #failed(error: unknown): void {
@@ -530,7 +530,7 @@ export class Connection implements FrameSink, StreamHost {
     if (!this.#parser.hasPreface) return void this.#socket.destroy();
     this.#cancelAll();
     this.transmitter.goAway(this.#streams.lastId, code, message);
-    this.#sayGoodbye();
+    this.#closeGracefully();
     return undefined;
   }
 
@@ -538,17 +538,17 @@ export class Connection implements FrameSink, StreamHost {
    * Closes the connection when the client has received everything, or after a while. Until then it keeps reading, or
    * the system would discard what was sent.
    */
-  #sayGoodbye(): void {
-    this.#patience.cancel();
-    this.#patience = this.clock.after(limits.GOODBYE_MS_MAX, () => this.#socket.destroy());
+  #closeGracefully(): void {
+    this.#deadline.cancel();
+    this.#deadline = this.clock.after(limits.LINGER_MS_MAX, () => this.#socket.destroy());
     this.#socket.resume();
     this.transmitter.afterFlush(() => this.#socket.end());
   }
 
   #closed(): void {
     this.#state = 'over';
-    this.#patience.cancel();
-    this.#farewell?.cancel();
+    this.#deadline.cancel();
+    this.#shutdownTimer?.cancel();
     this.#keepalive.stop();
     this.transmitter.close();
     this.#held.close();

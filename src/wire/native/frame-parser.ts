@@ -50,7 +50,7 @@ export class FrameParser {
   #bytesLeft = BETWEEN;
   #paddingBytes = 0;
   /** The payload of a frame that lies across chunks. */
-  #gathered: Buffer | undefined;
+  #collected: Buffer | undefined;
 
   /** A client's frames come behind its preface, a server's do not. */
   constructor(sink: FrameSink, from: 'client' | 'server' = 'client') {
@@ -144,14 +144,14 @@ export class FrameParser {
   #readPayload(chunk: Buffer, at: number): number {
     const bytes = Math.min(this.#bytesLeft, chunk.length - at);
     this.#bytesLeft -= bytes;
-    const gathered = this.#gathered;
-    if (gathered !== undefined) chunk.copy(gathered, gathered.length - this.#bytesLeft - bytes, at, at + bytes);
+    const collected = this.#collected;
+    if (collected !== undefined) chunk.copy(collected, collected.length - this.#bytesLeft - bytes, at, at + bytes);
     if (this.#bytesLeft === 0) {
-      this.#gathered = undefined;
-      this.#end(gathered ?? chunk.subarray(at, at + bytes));
-    } else if (gathered === undefined) {
-      this.#gathered = Buffer.allocUnsafe(bytes + this.#bytesLeft);
-      chunk.copy(this.#gathered, 0, at);
+      this.#collected = undefined;
+      this.#end(collected ?? chunk.subarray(at, at + bytes));
+    } else if (collected === undefined) {
+      this.#collected = Buffer.allocUnsafe(bytes + this.#bytesLeft);
+      chunk.copy(this.#collected, 0, at);
     }
     return at + bytes;
   }

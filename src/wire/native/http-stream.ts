@@ -8,7 +8,7 @@
 
 import type { HttpResponse } from '../http/route.ts';
 import { END_OF_STREAM, WINDOW_BYTES_MAX } from './frame.ts';
-import { STREAM_WINDOW_BYTES, TURN_BYTES_MAX } from './limits.ts';
+import { DATA_FRAME_BYTES_MAX, STREAM_WINDOW_BYTES } from './limits.ts';
 import { httpHeaders } from './response-headers.ts';
 import type { OpenStream, StreamHost } from './stream-host.ts';
 import type { Sender } from './transmitter.ts';
@@ -38,7 +38,7 @@ export class HttpStream implements OpenStream, Sender {
   }
 
   /** Sets the response. To be called once. */
-  answer({ status, headers = {}, body }: HttpResponse, isBodyWanted: boolean): void {
+  respond({ status, headers = {}, body }: HttpResponse, isBodyWanted: boolean): void {
     if (this.#isOver) return;
     this.#headers = httpHeaders(status, headers);
     this.#rest = Buffer.from(isBodyWanted ? body : '');
@@ -92,7 +92,7 @@ export class HttpStream implements OpenStream, Sender {
     this.#host.sentSomething();
     if (this.#headers !== undefined) transmitter.frame(this.#headers, this.id);
     this.#headers = undefined;
-    const bytes = Math.max(0, Math.min(rest.length, this.#sendWindow, transmitter.window, TURN_BYTES_MAX));
+    const bytes = Math.max(0, Math.min(rest.length, this.#sendWindow, transmitter.window, DATA_FRAME_BYTES_MAX));
     if (bytes > 0) {
       this.#sendWindow -= bytes;
       transmitter.dataHeader(this.id, bytes, 0);
@@ -113,9 +113,9 @@ export class HttpStream implements OpenStream, Sender {
   }
 
   /** Nothing to do: the response comes soon, or not at all. */
-  leave(): void {}
+  shutDown(): void {}
 
-  breakOff(): void {}
+  abort(): void {}
 
   /** The client has reset the stream, or is gone. */
   cancel(): void {

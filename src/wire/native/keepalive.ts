@@ -21,7 +21,7 @@ export interface KeepaliveOptions {
 export class Keepalive {
   readonly #clock: Clock;
   readonly #options: KeepaliveOptions;
-  #hasHeard = false;
+  #hasReceived = false;
   #timer: Timer | undefined;
 
   constructor(clock: Clock, options: KeepaliveOptions) {
@@ -31,7 +31,7 @@ export class Keepalive {
   }
 
   heard(): void {
-    this.#hasHeard = true;
+    this.#hasReceived = true;
   }
 
   stop(): void {
@@ -39,17 +39,17 @@ export class Keepalive {
   }
 
   #watch(): void {
-    this.#hasHeard = false;
+    this.#hasReceived = false;
     this.#timer = this.#clock.after(this.#options.intervalMs, () => {
-      if (this.#hasHeard) this.#watch();
-      else this.#ask();
+      if (this.#hasReceived) this.#watch();
+      else this.#probe();
     });
   }
 
-  #ask(): void {
+  #probe(): void {
     this.#options.ping();
     this.#timer = this.#clock.after(this.#options.timeoutMs, () => {
-      if (this.#hasHeard) this.#watch();
+      if (this.#hasReceived) this.#watch();
       else this.#options.cut();
     });
   }

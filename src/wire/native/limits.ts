@@ -58,7 +58,7 @@ export const OUTPUT_BYTES_MAX: number = 256 * 1024;
 export const CONTROL_BYTES_MAX: number = 64 * 1024;
 
 /** What a stream sends before the next one is served: one frame. */
-export const TURN_BYTES_MAX = 16_384;
+export const DATA_FRAME_BYTES_MAX = 16_384;
 
 /** What a connection writes before the next one is served. */
 export const FLUSH_BYTES_MAX: number = 1024 * 1024;
@@ -87,10 +87,10 @@ export const HANDSHAKE_MS_MAX = 10_000;
 /**
  * The time that a client has to acknowledge the first GOAWAY of a shutdown. Calls that it makes until then are served.
  */
-export const FAREWELL_MS_MAX = 1000;
+export const SHUTDOWN_PING_MS_MAX = 1000;
 
 /** The time that a client has to read GOAWAY before its connection is closed. */
-export const GOODBYE_MS_MAX = 1000;
+export const LINGER_MS_MAX = 1000;
 
 /** Counts events in each second. */
 export class RateLimit {

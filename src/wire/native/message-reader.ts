@@ -11,7 +11,7 @@ import type { Bytes } from '../../base/index.ts';
 import { readUint32 } from './frame.ts';
 import { PREFIX_BYTES } from './send-queue.ts';
 
-const GATHERED_BYTES_MIN = 1024;
+const COLLECTED_BYTES_MIN = 1024;
 
 export interface ReadMessage {
   readonly bytes: Bytes;
@@ -34,8 +34,8 @@ export class MessageReader {
   #input: Buffer;
   #at = 0;
   /** The part of a message that has arrived, with its prefix. */
-  #gathered: Buffer = EMPTY;
-  #gatheredBytes = 0;
+  #collected: Buffer = EMPTY;
+  #collectedBytes = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -44,7 +44,7 @@ export class MessageReader {
 
   /** Bytes that wait for the rest of their message. */
   get waitingBytes(): number {
-    return this.#gatheredBytes;
+    return this.#collectedBytes;
   }
 
   /** Gives more input. Take all messages with next() first. */
@@ -55,7 +55,7 @@ export class MessageReader {
 
   /** The next complete message; only its announced length if that is over the limit. */
   next(): ReadMessage | number | undefined {
-    return this.#gatheredBytes > 0 ? this.#nextGathered() : this.#nextInPlace();
+    return this.#collectedBytes > 0 ? this.#nextCollected() : this.#nextAsView();
   }
 
   /** Takes back the input that has not been read. Only right after next() has returned a message. */
@@ -66,7 +66,7 @@ export class MessageReader {
     return rest;
   }
 
-  #nextInPlace(): ReadMessage | number | undefined {
+  #nextAsView(): ReadMessage | number | undefined {
     const from = this.#at;
     const there = this.#input.length - from;
     if (there >= PREFIX_BYTES) {
@@ -80,37 +80,37 @@ export class MessageReader {
         };
       }
     }
-    if (there > 0) this.#gather(there);
+    if (there > 0) this.#collect(there);
     return undefined;
   }
 
-  #nextGathered(): ReadMessage | number | undefined {
-    if (this.#gatheredBytes < PREFIX_BYTES) this.#gather(PREFIX_BYTES - this.#gatheredBytes);
-    if (this.#gatheredBytes < PREFIX_BYTES) return undefined;
-    const length = readUint32(this.#gathered, 1);
+  #nextCollected(): ReadMessage | number | undefined {
+    if (this.#collectedBytes < PREFIX_BYTES) this.#collect(PREFIX_BYTES - this.#collectedBytes);
+    if (this.#collectedBytes < PREFIX_BYTES) return undefined;
+    const length = readUint32(this.#collected, 1);
     if (length > this.#bytesMax) return length;
-    this.#gather(PREFIX_BYTES + length - this.#gatheredBytes);
-    if (this.#gatheredBytes < PREFIX_BYTES + length) return undefined;
-    const bytes = this.#gathered.subarray(PREFIX_BYTES, PREFIX_BYTES + length);
-    const isCompressed = this.#gathered[0] === 1;
-    this.#gathered = EMPTY;
-    this.#gatheredBytes = 0;
+    this.#collect(PREFIX_BYTES + length - this.#collectedBytes);
+    if (this.#collectedBytes < PREFIX_BYTES + length) return undefined;
+    const bytes = this.#collected.subarray(PREFIX_BYTES, PREFIX_BYTES + length);
+    const isCompressed = this.#collected[0] === 1;
+    this.#collected = EMPTY;
+    this.#collectedBytes = 0;
     return { bytes, isCompressed };
   }
 
   /** Moves at most `bytes` of the input to the collected part. */
-  #gather(bytes: number): void {
+  #collect(bytes: number): void {
     const moved = Math.min(bytes, this.#input.length - this.#at);
-    const needed = this.#gatheredBytes + moved;
-    if (needed > this.#gathered.length) {
+    const needed = this.#collectedBytes + moved;
+    if (needed > this.#collected.length) {
       const grown = Buffer.allocUnsafe(
-        Math.max(needed, Math.min(this.#gathered.length * 2, this.#bytesMax + PREFIX_BYTES), GATHERED_BYTES_MIN),
+        Math.max(needed, Math.min(this.#collected.length * 2, this.#bytesMax + PREFIX_BYTES), COLLECTED_BYTES_MIN),
       );
-      this.#gathered.copy(grown, 0, 0, this.#gatheredBytes);
-      this.#gathered = grown;
+      this.#collected.copy(grown, 0, 0, this.#collectedBytes);
+      this.#collected = grown;
     }
-    this.#input.copy(this.#gathered, this.#gatheredBytes, this.#at, this.#at + moved);
-    this.#gatheredBytes = needed;
+    this.#input.copy(this.#collected, this.#collectedBytes, this.#at, this.#at + moved);
+    this.#collectedBytes = needed;
     this.#at += moved;
   }
 }

@@ -15,7 +15,7 @@ import type { Bytes } from '../../base/index.ts';
 import { returnChunks } from '../../codec/index.ts';
 
 /** Parts of this size and larger are not copied. */
-export const PIECE_BYTES_MIN = 8192;
+export const UNCOPIED_BYTES_MIN = 8192;
 
 /** A loop copies so few bytes, such as a watcher's id, faster than set(). */
 const LOOP_BYTES_MAX = 8;
@@ -48,7 +48,7 @@ export class Output {
   /** Where the buffer that ends at #at begins. */
   #from = 0;
   #slabs: Buffer[] = [];
-  #pieces: Bytes[] = [];
+  #buffers: Bytes[] = [];
   /** Chunks of the messages that end in this output. */
   #chunks: Bytes[] = [];
   #bytes = 0;
@@ -57,7 +57,7 @@ export class Output {
     return this.#bytes;
   }
 
-  /** Reserves up to COPIED_BYTES_MAX contiguous bytes. The caller writes them to `slab`, at the returned offset. */
+  /** Reserves up to UNCOPIED_BYTES_MIN contiguous bytes. The caller writes them to `slab`, at the returned offset. */
   reserve(bytes: number): number {
     if (this.#slab.length - this.#at < bytes) this.#nextSlab(bytes);
     const at = this.#at;
@@ -74,9 +74,9 @@ export class Output {
   add(bytes: Bytes, from: number, to: number): void {
     const length = to - from;
     if (length === 0) return;
-    if (length >= PIECE_BYTES_MIN) {
-      this.#closePiece();
-      this.#pieces.push(length === bytes.length ? bytes : bytes.subarray(from, to));
+    if (length >= UNCOPIED_BYTES_MIN) {
+      this.#closeBuffer();
+      this.#buffers.push(length === bytes.length ? bytes : bytes.subarray(from, to));
       this.#bytes += length;
       return;
     }
@@ -95,9 +95,9 @@ export class Output {
    * is gone. Returns the number of bytes.
    */
   writeTo(socket: Duplex, done: () => void): number {
-    this.#closePiece();
+    this.#closeBuffer();
     const slabs = this.#slabs;
-    const pieces = this.#pieces;
+    const buffers = this.#buffers;
     const chunks = this.#chunks;
     const bytes = this.#bytes;
     this.#clear();
@@ -106,12 +106,12 @@ export class Output {
       if (error === undefined || error === null) reuse(slabs, chunks);
       done();
     };
-    if (pieces.length > 1) socket.cork();
-    pieces.forEach((piece, index) => {
-      if (index === pieces.length - 1) socket.write(piece, written);
-      else socket.write(piece);
+    if (buffers.length > 1) socket.cork();
+    buffers.forEach((buffer, index) => {
+      if (index === buffers.length - 1) socket.write(buffer, written);
+      else socket.write(buffer);
     });
-    if (pieces.length > 1) socket.uncork();
+    if (buffers.length > 1) socket.uncork();
     return bytes;
   }
 
@@ -120,18 +120,18 @@ export class Output {
     this.#at = 0;
     this.#from = 0;
     this.#slabs = [];
-    this.#pieces = [];
+    this.#buffers = [];
     this.#chunks = [];
     this.#bytes = 0;
   }
 
-  #closePiece(): void {
-    if (this.#at > this.#from) this.#pieces.push(this.#slab.subarray(this.#from, this.#at));
+  #closeBuffer(): void {
+    if (this.#at > this.#from) this.#buffers.push(this.#slab.subarray(this.#from, this.#at));
     this.#from = this.#at;
   }
 
   #nextSlab(bytesMin: number): void {
-    this.#closePiece();
+    this.#closeBuffer();
     const size = Math.min(this.#slabs.length, SLAB_BYTES.length - 1);
     this.#slab = takeSlab(bytesMin > (SLAB_BYTES[size] as number) ? size + 1 : size);
     this.#slabs.push(this.#slab);

@@ -43,8 +43,8 @@ export interface HttpHead {
 export type NoHead = 'malformed' | 'tooLarge' | { readonly http: HttpHead } | { readonly httpStatus: number };
 
 /** How many heads are cached, and how long their blocks may be. */
-const HEADS_KEPT_MAX = 64;
-const BLOCK_KEPT_BYTES_MAX = 64;
+const HEADS_CACHED_MAX = 64;
+const BLOCK_CACHED_BYTES_MAX = 64;
 
 const PSEUDO = new Set([':method', ':scheme', ':path', ':authority']);
 
@@ -57,10 +57,10 @@ const CONTENT_TYPE = /^application\/grpc(?:[+;]|$)/;
 
 export class RequestHeads {
   readonly #decoder: HeaderDecoder;
-  readonly #kept = new Map<string, KeptHead>();
+  readonly #cached = new Map<string, CachedHead>();
   /** The head that was found last. Comparing with it costs less than making a key. */
-  #last: KeptHead | undefined;
-  #keptVersion = 0;
+  #last: CachedHead | undefined;
+  #cachedVersion = 0;
 
   constructor(decoder: HeaderDecoder) {
     this.#decoder = decoder;
@@ -68,28 +68,28 @@ export class RequestHeads {
 
   /** Throws ConnectionError if the block cannot be read. */
   read(block: Buffer): RequestHead | NoHead {
-    if (block.length > BLOCK_KEPT_BYTES_MAX) return readHead(this.#decoder.decode(block));
-    if (this.#keptVersion !== this.#decoder.tableVersion) this.#forget();
+    if (block.length > BLOCK_CACHED_BYTES_MAX) return readHead(this.#decoder.decode(block));
+    if (this.#cachedVersion !== this.#decoder.tableVersion) this.#forget();
     if (this.#last !== undefined && isSame(block, this.#last.block)) return this.#last.head;
     const key = block.toString('latin1');
-    this.#last = this.#kept.get(key);
+    this.#last = this.#cached.get(key);
     if (this.#last !== undefined) return this.#last.head;
     const head = readHead(this.#decoder.decode(block));
     // A block that changes the table must be decoded each time.
-    const hasRoom = this.#keptVersion === this.#decoder.tableVersion && this.#kept.size < HEADS_KEPT_MAX;
-    if (hasRoom && typeof head === 'object' && 'path' in head) this.#kept.set(key, { block: key, head });
+    const isCacheable = this.#cachedVersion === this.#decoder.tableVersion && this.#cached.size < HEADS_CACHED_MAX;
+    if (isCacheable && typeof head === 'object' && 'path' in head) this.#cached.set(key, { block: key, head });
     return head;
   }
 
   /** The table has changed, so the same bytes may stand for other headers. */
   #forget(): void {
-    if (this.#kept.size > 0) this.#kept.clear();
+    if (this.#cached.size > 0) this.#cached.clear();
     this.#last = undefined;
-    this.#keptVersion = this.#decoder.tableVersion;
+    this.#cachedVersion = this.#decoder.tableVersion;
   }
 }
 
-interface KeptHead {
+interface CachedHead {
   /** A character for each byte. */
   readonly block: string;
   readonly head: RequestHead;

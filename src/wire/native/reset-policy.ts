@@ -11,12 +11,12 @@
 import { RateLimit, RESET_EARLY_MS, RESETS_PER_SECOND_MAX } from './limits.ts';
 
 export class ResetPolicy {
-  readonly #burdens = new RateLimit(RESETS_PER_SECOND_MAX);
+  readonly #resets = new RateLimit(RESETS_PER_SECOND_MAX);
   /** Completed calls that have not excused a reset yet. */
-  #answered = 0;
+  #completed = 0;
 
-  answered(): void {
-    this.#answered++;
+  completed(): void {
+    this.#completed++;
   }
 
   /**
@@ -25,13 +25,13 @@ export class ResetPolicy {
    */
   isTooManyAt(now: number, begunAt: number | undefined): boolean {
     if (begunAt !== undefined && now - begunAt >= RESET_EARLY_MS) return false;
-    if (this.#answered === 0) return this.#burdens.isExceededAt(now);
-    this.#answered--;
+    if (this.#completed === 0) return this.#resets.isExceededAt(now);
+    this.#completed--;
     return false;
   }
 
   /** The client has broken the rules of a call at `now`. Returns true beyond the limit. */
   isBrokenTooOftenAt(now: number): boolean {
-    return this.#burdens.isExceededAt(now);
+    return this.#resets.isExceededAt(now);
   }
 }

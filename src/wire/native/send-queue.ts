@@ -29,8 +29,8 @@ export class SendQueue {
   #bytes = 0;
   /** How far the first message is sent: bytes of its prefix, the next chunk, and bytes of that chunk. */
   #prefixSent = 0;
-  #piece = 0;
-  #pieceSent = 0;
+  #chunk = 0;
+  #chunkSent = 0;
 
   /** Bytes that are still to be sent. */
   get bytes(): number {
@@ -73,19 +73,19 @@ export class SendQueue {
         left -= this.#movePrefix(output, left);
         continue;
       }
-      const piece = pieceOf(message, this.#piece);
-      if (piece === undefined) {
+      const chunk = chunkOf(message, this.#chunk);
+      if (chunk === undefined) {
         if ('chunks' in message && message.chunks !== undefined) output.returnWhenWritten(message.chunks.splice(0));
         this.#next();
         continue;
       }
-      const moved = Math.min(left, piece.length - this.#pieceSent);
-      output.add(piece, this.#pieceSent, this.#pieceSent + moved);
+      const moved = Math.min(left, chunk.length - this.#chunkSent);
+      output.add(chunk, this.#chunkSent, this.#chunkSent + moved);
       left -= moved;
-      this.#pieceSent += moved;
-      if (this.#pieceSent === piece.length) {
-        this.#piece++;
-        this.#pieceSent = 0;
+      this.#chunkSent += moved;
+      if (this.#chunkSent === chunk.length) {
+        this.#chunk++;
+        this.#chunkSent = 0;
       }
     }
   }
@@ -94,8 +94,8 @@ export class SendQueue {
   #isFirstDone(): boolean {
     const message = this.#messages[this.#first];
     if (message === undefined || this.#needsPrefix) return false;
-    const piece = pieceOf(message, this.#piece);
-    return piece === undefined || piece.length === 0;
+    const chunk = chunkOf(message, this.#chunk);
+    return chunk === undefined || chunk.length === 0;
   }
 
   get #needsPrefix(): boolean {
@@ -113,8 +113,8 @@ export class SendQueue {
 
   #next(): void {
     this.#prefixSent = 0;
-    this.#piece = 0;
-    this.#pieceSent = 0;
+    this.#chunk = 0;
+    this.#chunkSent = 0;
     this.#messages[this.#first++] = NOTHING;
     // Sent messages are removed now and then, not one by one.
     if (this.#first * 2 >= this.#messages.length) {
@@ -127,7 +127,7 @@ export class SendQueue {
 
 const NOTHING: Message = [];
 
-function pieceOf(message: Message, index: number): Bytes | undefined {
+function chunkOf(message: Message, index: number): Bytes | undefined {
   if (message instanceof Uint8Array) return index === 0 ? message : undefined;
   return message[index];
 }

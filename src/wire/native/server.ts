@@ -45,9 +45,9 @@ export class NativeServer implements GrpcServer {
       held: options.held ?? new HeldBytes(),
       onError: (error) => options.onError('', error),
       begin: (stream, method) => {
-        if (method.kind === 'duplex') this.#guarded(stream, () => converse(stream, method.handler));
+        if (method.kind === 'duplex') this.#guarded(stream, () => serveDuplex(stream, method.handler));
       },
-      answer: (stream, method, request) => this.#answer(stream, method, request),
+      dispatch: (stream, method, request) => this.#dispatch(stream, method, request),
       guarded: (stream, listener) => this.#guarded(stream, listener),
     };
   }
@@ -68,7 +68,7 @@ export class NativeServer implements GrpcServer {
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true;
     await this.#each((connection) => connection.drain());
-    await this.#connections.close(graceMs, () => void this.#each((connection) => connection.breakOff()));
+    await this.#connections.close(graceMs, () => void this.#each((connection) => connection.abort()));
   }
 
   async #each(visit: (connection: Connection) => void): Promise<void> {
@@ -83,11 +83,11 @@ export class NativeServer implements GrpcServer {
     try {
       listener();
     } catch (error) {
-      stream.refuse(this.#statusOf(stream, error));
+      stream.reject(this.#statusOf(stream, error));
     }
   }
 
-  #answer(stream: CallStream, method: Method, request: Bytes): void {
+  #dispatch(stream: CallStream, method: Method, request: Bytes): void {
     try {
       if (method.kind === 'unary') this.#unary(stream, method.handler(request, stream));
       else if (method.kind === 'serverStream') this.#stream(stream, method.handler(request, stream, stream));
@@ -96,18 +96,18 @@ export class NativeServer implements GrpcServer {
     }
   }
 
-  #unary(stream: CallStream, answer: Message | Promise<Message>): void {
-    if (!(answer instanceof Promise)) return stream.answer(answer);
-    void answer.then(
-      (message) => this.#answered(stream, message),
+  #unary(stream: CallStream, response: Message | Promise<Message>): void {
+    if (!(response instanceof Promise)) return stream.respond(response);
+    void response.then(
+      (message) => this.#respond(stream, message),
       (error: unknown) => stream.end(this.#statusOf(stream, error)),
     );
     return undefined;
   }
 
-  #answered(stream: CallStream, message: Message): void {
+  #respond(stream: CallStream, message: Message): void {
     try {
-      stream.answer(message);
+      stream.respond(message);
     } catch (error) {
       stream.end(this.#statusOf(stream, error));
     }
@@ -125,7 +125,7 @@ export class NativeServer implements GrpcServer {
   }
 }
 
-function converse(stream: CallStream, handler: DuplexHandler): void {
+function serveDuplex(stream: CallStream, handler: DuplexHandler): void {
   const done = handler(stream, stream);
   if (done instanceof Promise) done.catch((error: unknown) => stream.fail(error));
 }

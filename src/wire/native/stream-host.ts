@@ -22,20 +22,20 @@ export interface OpenStream {
   /** The client has reset the stream or is gone: nothing more can be sent. */
   cancel(): void;
   /** The server shuts down: a bidirectional stream ends gracefully. */
-  leave(): void;
+  shutDown(): void;
   /** The grace period is over: ends the call for client and handler. */
-  breakOff(): void;
+  abort(): void;
 }
 
 /** The stream of a call, as the server sees it. */
 export interface CallStream extends OpenStream, CallContext, DuplexStream {
   /** Sends one message and ends the call. */
-  answer(message: Message): void;
+  respond(message: Message): void;
   /**
    * Ends a call that cannot continue, by the client's fault or the server's. The client gets the status after what was
    * written, and the handler is notified that the call is over.
    */
-  refuse(status: CallStatus): void;
+  reject(status: CallStatus): void;
 }
 
 export interface StreamHost {
@@ -54,7 +54,7 @@ export interface StreamHost {
   /** Runs the task after all frames that have arrived already. */
   defer(task: () => void): void;
   /** The request of a call with one request has arrived. */
-  answer(stream: CallStream, method: Method, request: Bytes): void;
+  dispatch(stream: CallStream, method: Method, request: Bytes): void;
   /** Calls a handler's listener. If it throws, the call ends. */
   guarded(stream: CallStream, listener: () => void): void;
   /** The server has ended this stream. */

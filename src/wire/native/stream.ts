@@ -20,7 +20,7 @@ import type { MethodObserver } from '../observer.ts';
 import type { CallStatus, Message, Method } from '../port.ts';
 import { ErrorCode, WINDOW_BYTES_MAX } from './frame.ts';
 import { inflated } from './inflate.ts';
-import { STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES, TURN_BYTES_MAX } from './limits.ts';
+import { DATA_FRAME_BYTES_MAX, STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES } from './limits.ts';
 import { isOneMessage, MessageReader, messageIn, type ReadMessage } from './message-reader.ts';
 import type { RequestHead } from './request-head.ts';
 import { RESPONSE_HEADERS, trailers, trailersOnly } from './response-headers.ts';
@@ -83,9 +83,9 @@ export class Stream implements CallStream, Sender {
   #queue: SendQueue | undefined;
   #queueCost = 0;
   #status: CallStatus | undefined;
-  #isHeldBack = false;
+  #isBackpressured = false;
   /** The server is stopping: messages from the client are ignored from here on. */
-  #isLeaving = false;
+  #isShuttingDown = false;
   #onWritable: (() => void) | undefined;
   #pump: MessagePump | undefined;
   /** Set while a streamed message waits for space in the queue. */
@@ -101,7 +101,7 @@ export class Stream implements CallStream, Sender {
     this.startedAt = host.clock.now();
     route.observer.started();
     if (head.timeoutMs !== undefined)
-      this.#deadline = host.clock.after(head.timeoutMs, () => this.#breakOff(DEADLINE_EXCEEDED));
+      this.#deadline = host.clock.after(head.timeoutMs, () => this.#abort(DEADLINE_EXCEEDED));
   }
 
   // ---- CallContext ----
@@ -220,7 +220,7 @@ export class Stream implements CallStream, Sender {
     if (kept === this.#kept) return;
     const isFine = this.#host.keep(kept - this.#kept);
     this.#kept = kept;
-    if (!isFine) this.refuse(TOO_MUCH);
+    if (!isFine) this.reject(TOO_MUCH);
   }
 
   #deliver(): void {
@@ -243,7 +243,7 @@ export class Stream implements CallStream, Sender {
     reader.give(content);
     let message = reader.next();
     for (; message !== undefined; message = reader.next()) {
-      if (typeof message === 'number') return this.refuse(this.#tooLarge(message));
+      if (typeof message === 'number') return this.reject(this.#tooLarge(message));
       this.#compressible(message);
       if (this.#state !== 'open') return undefined;
       if (this.#delivery !== 'paused') continue;
@@ -263,35 +263,35 @@ export class Stream implements CallStream, Sender {
     if (!isCompressed) return this.#message(bytes);
     const message = inflated(bytes, this.#isGzip, this.#host.requestBytesMax);
     if (message instanceof Uint8Array) this.#message(message);
-    else this.refuse(message);
+    else this.reject(message);
     return undefined;
   }
 
   #message(message: Bytes): void {
     this.#route.observer.received(message.length);
-    if (this.#isLeaving) return;
+    if (this.#isShuttingDown) return;
     if (this.#route.method.kind === 'duplex') {
       this.#host.guarded(this, () => this.#onMessage?.(message));
     } else if (this.#request === undefined) {
       this.#request = message;
     } else {
-      this.refuse({ code: Status.unimplemented, message: 'grpc: a second request where there can be one only' });
+      this.reject({ code: Status.unimplemented, message: 'grpc: a second request where there can be one only' });
     }
   }
 
   #halfClosed(): void {
-    if (this.#state !== 'open' || this.#isLeaving) return;
+    if (this.#state !== 'open' || this.#isShuttingDown) return;
     this.#input = 'halfClosed';
     if (this.#reader !== undefined) {
-      this.refuse({ code: Status.internal, message: 'grpc: the request ends within a message' });
+      this.reject({ code: Status.internal, message: 'grpc: the request ends within a message' });
     } else if (this.#route.method.kind === 'duplex') {
       this.#host.guarded(this, () => this.#onHalfClose?.());
     } else if (this.#request === undefined) {
-      this.refuse({ code: Status.unimplemented, message: 'grpc: no request' });
+      this.reject({ code: Status.unimplemented, message: 'grpc: no request' });
     } else {
       const request = this.#request;
       this.#request = undefined;
-      this.#host.answer(this, this.#route.method, request);
+      this.#host.dispatch(this, this.#route.method, request);
     }
   }
 
@@ -326,8 +326,8 @@ export class Stream implements CallStream, Sender {
   #queued(): boolean {
     this.#recount();
     if (this.#sendWindow > 0) this.#host.transmitter.ready(this);
-    this.#isHeldBack = this.#queueCost >= STREAM_QUEUED_BYTES_MAX;
-    return !this.#isHeldBack;
+    this.#isBackpressured = this.#queueCost >= STREAM_QUEUED_BYTES_MAX;
+    return !this.#isBackpressured;
   }
 
   #newPump(): MessagePump {
@@ -337,7 +337,7 @@ export class Stream implements CallStream, Sender {
       fail: (error) => this.fail(error),
       stream: (message) => this.#sendParts(message),
       drained: () => {
-        if (!this.#isHeldBack && this.#state === 'open') this.#onWritable?.();
+        if (!this.#isBackpressured && this.#state === 'open') this.#onWritable?.();
       },
     });
   }
@@ -363,7 +363,7 @@ export class Stream implements CallStream, Sender {
     this.#onWritable = listener;
   }
 
-  end(status: CallStatus = this.#isLeaving ? STOPPED : OK): void {
+  end(status: CallStatus = this.#isShuttingDown ? STOPPED : OK): void {
     if (this.#state !== 'open') return;
     if (this.#pump?.isBusy === true) return this.#pump.end(status);
     this.#state = 'ended';
@@ -377,7 +377,7 @@ export class Stream implements CallStream, Sender {
     });
   }
 
-  answer(message: Message): void {
+  respond(message: Message): void {
     this.write(message);
     this.end();
   }
@@ -400,7 +400,7 @@ export class Stream implements CallStream, Sender {
     this.#sendHeaders();
     const queue = this.#queue;
     if (queue !== undefined) {
-      const bytes = Math.min(queue.bytes, this.#sendWindow, transmitter.window, TURN_BYTES_MAX);
+      const bytes = Math.min(queue.bytes, this.#sendWindow, transmitter.window, DATA_FRAME_BYTES_MAX);
       if (bytes > 0) {
         this.#sendWindow -= bytes;
         transmitter.dataHeader(this.id, bytes, 0);
@@ -445,8 +445,8 @@ export class Stream implements CallStream, Sender {
     const cost = this.#queue?.cost ?? 0;
     this.#host.transmitter.queued(cost - this.#queueCost);
     this.#queueCost = cost;
-    if (!this.#isHeldBack || cost > STREAM_QUEUED_BYTES_MAX / 2 || this.#state !== 'open') return;
-    this.#isHeldBack = false;
+    if (!this.#isBackpressured || cost > STREAM_QUEUED_BYTES_MAX / 2 || this.#state !== 'open') return;
+    this.#isBackpressured = false;
     this.#resumeParts?.();
     // In a microtask, because the handler may write a lot and the output is being made right here.
     this.#soon(() => {
@@ -462,26 +462,26 @@ export class Stream implements CallStream, Sender {
     this.#cancelled(CANCELLED);
   }
 
-  leave(): void {
-    if (this.#route.method.kind !== 'duplex' || this.#state !== 'open' || this.#isLeaving) return;
-    this.#isLeaving = true;
-    const wasTold = this.#input === 'halfClosed';
+  shutDown(): void {
+    if (this.#route.method.kind !== 'duplex' || this.#state !== 'open' || this.#isShuttingDown) return;
+    this.#isShuttingDown = true;
+    const wasNotified = this.#input === 'halfClosed';
     if (this.isHalfClosed) this.#input = 'halfClosed';
-    if (!wasTold) this.#host.guarded(this, () => this.#onHalfClose?.());
+    if (!wasNotified) this.#host.guarded(this, () => this.#onHalfClose?.());
   }
 
-  refuse(status: CallStatus): void {
+  reject(status: CallStatus): void {
     if (this.#state !== 'open') return;
-    if (this.#pump?.isBusy === true) return this.#breakOff(status);
+    if (this.#pump?.isBusy === true) return this.#abort(status);
     this.#cancelled(status);
     return this.#sendStatus(status);
   }
 
-  breakOff(): void {
-    this.#breakOff(STOPPED);
+  abort(): void {
+    this.#abort(STOPPED);
   }
 
-  #breakOff(status: CallStatus): void {
+  #abort(status: CallStatus): void {
     if (this.#state !== 'open') return;
     const isWithinMessage = this.#queue?.isWithinMessage === true || this.#pump?.isBusy === true;
     this.#drop();

@@ -25,8 +25,8 @@ import {
   WINDOW_BYTES_MAX,
   writeUint32,
 } from './frame.ts';
-import { CONTROL_BYTES_MAX, FLUSH_BYTES_MAX, OUTPUT_BYTES_MAX, TURN_BYTES_MAX } from './limits.ts';
-import { Output, PIECE_BYTES_MIN } from './output.ts';
+import { CONTROL_BYTES_MAX, DATA_FRAME_BYTES_MAX, FLUSH_BYTES_MAX, OUTPUT_BYTES_MAX } from './limits.ts';
+import { Output, UNCOPIED_BYTES_MIN } from './output.ts';
 import { continued, withoutTable } from './response-headers.ts';
 import { PREFIX_BYTES } from './send-queue.ts';
 
@@ -40,6 +40,9 @@ export interface Sender {
 
 /** The stream id of the connection itself. */
 const NO_STREAM = 0;
+
+/** Responses that promises resolve together are then written together. */
+const afterMicrotasks = (callback: () => void): void => process.nextTick(callback);
 
 const EMPTY: Buffer = Buffer.alloc(0);
 
@@ -91,7 +94,7 @@ export class Transmitter {
 
   /** Whether a stream may send this many bytes now, as one frame and without queueing. */
   isFreeFor(bytes: number): boolean {
-    return bytes <= TURN_BYTES_MAX && this.#ready.size === 0 && bytes <= this.#window && this.isOpen;
+    return bytes <= DATA_FRAME_BYTES_MAX && this.#ready.size === 0 && bytes <= this.#window && this.isOpen;
   }
 
   /** Sends a message of this length. The transmitter must be free for it and its prefix. */
@@ -101,7 +104,7 @@ export class Transmitter {
     output.slab[at] = 0;
     writeUint32(output.slab, at + 1, length);
     if (message instanceof Uint8Array) output.add(message, 0, length);
-    else for (const piece of message) output.add(piece, 0, piece.length);
+    else for (const chunk of message) output.add(chunk, 0, chunk.length);
   }
 
   /** The caller is about to add output and to call flush(), so that output needs no scheduled flush. */
@@ -114,14 +117,14 @@ export class Transmitter {
    * in the output is a frame of the same stream that is not full, that frame grows instead: many small messages of a
    * stream make one frame.
    */
-  dataHeader(streamId: number, bytes: number, roomFor: number): number {
+  dataHeader(streamId: number, bytes: number, reservedBytes: number): number {
     this.#window -= bytes;
-    if (this.#openStream === streamId && this.#openBytes + bytes <= TURN_BYTES_MAX) {
+    if (this.#openStream === streamId && this.#openBytes + bytes <= DATA_FRAME_BYTES_MAX) {
       this.#openBytes += bytes;
       writeUint32(this.#openSlab, this.#openAt, this.#openBytes << 8);
-      return this.output.reserve(roomFor);
+      return this.output.reserve(reservedBytes);
     }
-    const at = this.output.reserve(FRAME_HEADER_BYTES + roomFor);
+    const at = this.output.reserve(FRAME_HEADER_BYTES + reservedBytes);
     const { slab } = this.output;
     writeUint32(slab, at, bytes << 8);
     slab[at + 4] = 0;
@@ -151,7 +154,7 @@ export class Transmitter {
     }
     this.schedule();
     this.#openStream = NO_STREAM;
-    if (prepared.length > PIECE_BYTES_MIN) {
+    if (prepared.length > UNCOPIED_BYTES_MIN) {
       const frame = Buffer.from(prepared);
       writeUint32(frame, 5, streamId);
       return this.output.add(frame, 0, frame.length);
@@ -249,7 +252,7 @@ export class Transmitter {
   schedule(): void {
     if (this.#isScheduled || this.#isClosed) return;
     this.#isScheduled = true;
-    this.#writes.soon(() => this.flush(), process.nextTick);
+    this.#writes.soon(() => this.flush(), afterMicrotasks);
   }
 
   flush(): void {
@@ -264,9 +267,9 @@ export class Transmitter {
   #flush(): void {
     // What is put into the output here is written here, and needs no flush of its own.
     this.#isScheduled = true;
-    const isCut = this.#writeAll();
+    const hasRest = this.#writeAll();
     this.#isScheduled = false;
-    if (isCut) return this.schedule();
+    if (hasRest) return this.schedule();
     if (this.#isWriting || this.#isClosed || this.#onFlushed === undefined) return;
     const listener = this.#onFlushed;
     this.#onFlushed = undefined;

@@ -59,7 +59,7 @@ interface Heard {
   readonly end: Promise<CallStatus>;
 }
 
-function converse(connection: ClientConnection, onMessage: () => void = () => {}, metadata?: CallMetadata): Heard {
+function serveDuplex(connection: ClientConnection, onMessage: () => void = () => {}, metadata?: CallMetadata): Heard {
   const messages: string[] = [];
   const end = signal<CallStatus>();
   const call = connection.call(
@@ -95,7 +95,7 @@ describe.each([
   test('metadata may take several frames; too much of it fails only its call', async () => {
     const { port } = await fixture.serve({ [METHOD]: unary((_request, call) => bytes(call.metadata.get('a') ?? '')) });
     const connection = open(port);
-    const begin = (value: string): Heard => converse(connection, undefined, new Map([['a', value]]));
+    const begin = (value: string): Heard => serveDuplex(connection, undefined, new Map([['a', value]]));
     expect(() => begin('x'.repeat(70_000))).toThrow('the metadata is too large');
     for (const length of [16_000, 16_384, 40_000, 60_000]) {
       const value = ''.padEnd(length, 'abcdefg');
@@ -113,7 +113,7 @@ describe.each([
       stream.onHalfClose(() => stream.end({ code: Status.failedPrecondition, message: '100 % genug, für heute' }));
     });
     const { port } = await fixture.serve({ [METHOD]: answering });
-    const { call, messages, end } = converse(open(port));
+    const { call, messages, end } = serveDuplex(open(port));
     for (const word of ['one', '', 'two']) call.write(bytes(word));
     call.end();
     expect(call.write(bytes('too late'))).toBe(false);
@@ -161,7 +161,7 @@ describe.each([
     });
     const { port } = await fixture.serve({ [METHOD]: telling });
     const first = signal();
-    const { call, messages, end } = converse(open(port), first.resolve);
+    const { call, messages, end } = serveDuplex(open(port), first.resolve);
     call.pause();
     call.write(bytes(''));
     call.end();
@@ -186,7 +186,7 @@ describe.each([
     const { port } = await fixture.serve({ [METHOD]: waiting, [OTHER]: echo });
     const connection = open(port);
     const heard = signal();
-    const { call } = converse(connection, heard.resolve);
+    const { call } = serveDuplex(connection, heard.resolve);
     await heard.promise;
     call.cancel();
     await cancelled.promise;
@@ -264,7 +264,7 @@ describe('a scripted server', () => {
       frame(99, 0, 7, bytes('of a later HTTP')),
       OK_TRAILERS,
     ]);
-    const { messages, end } = converse(open(await scripted(script, pieceBytes)));
+    const { messages, end } = serveDuplex(open(await scripted(script, pieceBytes)));
     expect(await end).toEqual({ code: Status.ok, message: '' });
     expect(messages).toEqual(['one', 'two']);
   });
@@ -292,7 +292,7 @@ describe('a scripted server', () => {
     ['answers as HTTP', Buffer.concat([SETTINGS, frame(1, 5, 1, Buffer.of(0x8d))]), 'status 404 of HTTP'],
     ['resets the call', Buffer.concat([greeting, frame(3, 0, 1, Buffer.of(0, 0, 0, 7))]), 'has reset the call (7)'],
   ])('and that %s ends the call', async (_, script, problem) => {
-    const { messages, end } = converse(open(await scripted(script)));
+    const { messages, end } = serveDuplex(open(await scripted(script)));
     const { code, message } = await end;
     expect(code).not.toBe(Status.ok);
     expect(message).toContain(problem);
@@ -302,7 +302,7 @@ describe('a scripted server', () => {
   test('that sends more than allowed is disconnected', async () => {
     const piece = data(Buffer.concat([grpcMessage(Buffer.alloc(16_000))]));
     const port = await scripted(Buffer.concat([greeting, ...Array.from({ length: 100 }, () => piece)]));
-    const { call, messages, end } = converse(open(port));
+    const { call, messages, end } = serveDuplex(open(port));
     call.pause();
     expect(await end).toMatchObject({ message: 'the server sends more than it may' });
     expect(messages.length).toBeLessThan(17);
@@ -313,7 +313,7 @@ test("written messages are sent at the end of the caller's task", async () => {
   const clock = new SteppedClock();
   const port = await scripted(Buffer.concat([greeting, data(grpcMessage(bytes('x')))]));
   const first = signal();
-  const { call } = converse(open(port, clock), first.resolve);
+  const { call } = serveDuplex(open(port, clock), first.resolve);
   await first.promise;
   const before = clock.delays.length;
   for (let i = 0; i < 3; i++) {
@@ -326,7 +326,7 @@ test("written messages are sent at the end of the caller's task", async () => {
 describe('silence', () => {
   test('of a server with open calls ends the connection after a PING', async () => {
     const clock = new SteppedClock();
-    const { end, messages } = converse(
+    const { end, messages } = serveDuplex(
       open(await scripted(Buffer.concat([greeting, data(grpcMessage(bytes('x')))])), clock),
     );
     while (messages.length === 0) await new Promise(setImmediate);
@@ -350,6 +350,6 @@ describe('silence', () => {
 test('a server that cannot be reached is named', async () => {
   const port = await scripted(greeting);
   for (const cleanup of cleanups.splice(0)) cleanup();
-  const { end } = converse(open(port));
+  const { end } = serveDuplex(open(port));
   expect(await end).toMatchObject({ code: Status.unavailable, message: expect.stringContaining('ECONNREFUSED') });
 });

@@ -5,7 +5,7 @@
 
 import { afterEach, expect, test } from 'vitest';
 import { NativeServer, type SendStream } from '../../../src/wire/index.ts';
-import { OUTPUT_BYTES_MAX, TURN_BYTES_MAX } from '../../../src/wire/native/limits.ts';
+import { DATA_FRAME_BYTES_MAX, OUTPUT_BYTES_MAX } from '../../../src/wire/native/limits.ts';
 import { clientPreface, frame } from '../../bench/http2-frame.ts';
 import { RawHttp2 } from '../../support/raw-http2.ts';
 import { bytes, METHOD, OTHER, serverStream, unary, WireFixture } from '../../support/wire-fixture.ts';
@@ -40,7 +40,7 @@ test('beside ten answers of 5 MB an event waits for one frame of each', async ()
   await raw.until(() => raw.dataBytes(EVENT) > 0);
   // What the system has already taken is ahead as well: a few megabytes of the 50.
   const ahead = received() - before;
-  expect(ahead).toBeLessThan(OUTPUT_BYTES_MAX + READERS * TURN_BYTES_MAX + SYSTEM_BYTES_MAX);
+  expect(ahead).toBeLessThan(OUTPUT_BYTES_MAX + READERS * DATA_FRAME_BYTES_MAX + SYSTEM_BYTES_MAX);
   expect(received()).toBeLessThan((READERS * LARGE_BYTES) / 2);
   await raw.until(() => received() === READERS * (LARGE_BYTES + 5));
   // All got on together, from when all were there: the first may have been alone for a while.

@@ -4,7 +4,7 @@ import { PassThrough } from 'node:stream';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isOneMessage, MessageReader } from '../../../src/wire/native/message-reader.ts';
-import { Output, PIECE_BYTES_MIN } from '../../../src/wire/native/output.ts';
+import { Output, UNCOPIED_BYTES_MIN } from '../../../src/wire/native/output.ts';
 import { SendQueue } from '../../../src/wire/native/send-queue.ts';
 import { grpcMessage } from '../../bench/http2-frame.ts';
 
@@ -63,7 +63,7 @@ test('a message in one piece is recognized', () => {
 });
 
 test('queued messages go out in order, in steps of any size', async () => {
-  const large = Buffer.alloc(PIECE_BYTES_MIN + 100, 'large');
+  const large = Buffer.alloc(UNCOPIED_BYTES_MIN + 100, 'large');
   const piece = fc.oneof(message, fc.constant(large));
   const queued = fc.oneof(piece, fc.array(piece, { maxLength: 4 }));
   await fc.assert(
@@ -96,7 +96,7 @@ test('queued messages go out in order, in steps of any size', async () => {
 });
 
 test('large payloads are not copied, small ones are joined', async () => {
-  const large = Buffer.alloc(PIECE_BYTES_MIN);
+  const large = Buffer.alloc(UNCOPIED_BYTES_MIN);
   const output = new Output();
   for (let i = 0; i < 10; i++) output.add(Buffer.from('small'), 0, 5);
   output.add(large, 0, large.length);

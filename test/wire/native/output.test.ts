@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Output, PIECE_BYTES_MIN } from '../../../src/wire/native/output.ts';
+import { Output, UNCOPIED_BYTES_MIN } from '../../../src/wire/native/output.ts';
 
 /** More than the system buffers. No four bytes are like others. */
 const MUCH = Buffer.from(Uint32Array.from({ length: 4_000_000 }, (_, at) => at).buffer);
@@ -25,9 +25,9 @@ afterEach(() => {
 
 test.each([
   ['one small part', [1999]],
-  ['parts in several slabs', [2047, PIECE_BYTES_MIN - 1, 3, PIECE_BYTES_MIN - 1, 5000]],
-  ['small and large parts', [9, PIECE_BYTES_MIN, 14, 70_001, 70_001, 3]],
-  ['more pieces than one writev takes', Array.from({ length: 1200 }, (_, i) => (i % 2 === 0 ? 9 : PIECE_BYTES_MIN))],
+  ['parts in several slabs', [2047, UNCOPIED_BYTES_MIN - 1, 3, UNCOPIED_BYTES_MIN - 1, 5000]],
+  ['small and large parts', [9, UNCOPIED_BYTES_MIN, 14, 70_001, 70_001, 3]],
+  ['more pieces than one writev takes', Array.from({ length: 1200 }, (_, i) => (i % 2 === 0 ? 9 : UNCOPIED_BYTES_MIN))],
 ])('outputs of %s arrive whole and in order when the socket runs full', async (_, parts) => {
   const output = new Output();
   for (let at = 0; at < MUCH.length; ) {

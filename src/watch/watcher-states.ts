@@ -14,9 +14,8 @@
 
 import { assert, type Clock } from '../base/index.ts';
 import type { EventList } from './event-list.ts';
-import type { WatchGauges } from './gauges.ts';
-import { LargeEventList } from './large-revision.ts';
 import { UNSENT_BYTES_MAX } from './limits.ts';
+import type { WatchGauges } from './metrics.ts';
 import type { Watcher, WatcherState, WatcherStream } from './watcher.ts';
 import { WatcherGroup } from './watcher-group.ts';
 
@@ -35,16 +34,16 @@ interface Outdated {
   readonly next: number;
 }
 
-export class Placement {
+export class WatcherStates {
   readonly #clock: Clock;
   /** The newest revision that was passed to notify or restore. */
   rev: number;
   /**
    * Some synced watchers have not been notified of `rev` yet: those that match it and whose cursor is not beyond it.
    */
-  isTelling = false;
+  isNotifying = false;
   /** Progress requests that arrived while progress notifications had to wait. */
-  readonly askedMeanwhile: Set<Watcher | WatcherStream> = new Set();
+  readonly deferredProgress: Set<Watcher | WatcherStream> = new Set();
   synced: WatcherGroup = new WatcherGroup();
   unsynced: WatcherGroup = new WatcherGroup();
   /**
@@ -95,7 +94,7 @@ export class Placement {
     this.#enter(watcher, 'synced');
     watcher.restore = false;
     this.synced.add(watcher);
-    if (watcher.progressWanted && watcher.minRev === this.rev + 1) watcher.stream.bookmark(watcher, this.rev);
+    if (watcher.progressWanted && watcher.minRev === this.rev + 1) watcher.stream.queueProgress(watcher, this.rev);
     this.settleProgress(watcher.stream);
   }
 
@@ -117,11 +116,11 @@ export class Placement {
    * The channel is too full for these events. The watcher keeps them if the stream's budget allows it, so that a
    * compaction cannot remove them.
    */
-  toVictimHolding(watcher: Watcher, events: EventList): void {
+  toVictimWithBatch(watcher: Watcher, events: EventList): void {
     watcher.minRev = events.firstRevision;
     this.toVictim(watcher);
     // Only a channel keeps a large revision pinned.
-    if (events instanceof LargeEventList) return;
+    if (events.large !== undefined) return;
     const { stream } = watcher;
     watcher.unsent = watcher.wanted(events);
     const bytes = unsentBytesOf(watcher);
@@ -134,7 +133,7 @@ export class Placement {
   }
 
   /** A watcher that was behind has received everything below `minRev`. */
-  goOn(watcher: Watcher, minRev: number): void {
+  advance(watcher: Watcher, minRev: number): void {
     watcher.minRev = minRev;
     if (minRev <= this.rev) this.toUnsynced(watcher);
     else this.toSynced(watcher);
@@ -157,7 +156,7 @@ export class Placement {
     if (!stream.progressAwaited || !this.#isSynced(stream)) return false;
     stream.progressAwaited = false;
     this.progressStreams.delete(stream);
-    stream.bookmarkAll(this.rev);
+    stream.queueProgressForAll(this.rev);
     return true;
   }
 
@@ -167,7 +166,7 @@ export class Placement {
    */
   restore(rev: number): void {
     assert(rev >= this.rev, () => `a store at revision ${rev} cannot replace one at ${this.rev}`);
-    this.outdated.push({ group: this.synced, next: this.isTelling ? this.rev : this.rev + 1 });
+    this.outdated.push({ group: this.synced, next: this.isNotifying ? this.rev : this.rev + 1 });
     this.synced = new WatcherGroup();
     this.rev = rev;
   }
@@ -200,13 +199,13 @@ export class Placement {
   }
 
   /** Some watchers that count as synced do not have everything up to `rev`, so progress notifications wait. */
-  get bookmarksWait(): boolean {
-    return this.isTelling || this.outdated.length > 0;
+  get isProgressDeferred(): boolean {
+    return this.isNotifying || this.outdated.length > 0;
   }
 
   /** Whether a progress notification at the present revision is true and useful for every watcher of the stream. */
   #isSynced(stream: WatcherStream): boolean {
-    return !this.bookmarksWait && stream.behind === 0 && !stream.anyStartsAfter(this.rev + 1);
+    return !this.isProgressDeferred && stream.behind === 0 && !stream.anyStartsAfter(this.rev + 1);
   }
 
   #enter(watcher: Watcher, state: WatcherState): void {
