@@ -413,7 +413,7 @@ test.each(['committed', 'abandoned'])('the records of a long entry are written a
     backend.commit({ index: 2, term: 1 });
   }
   await backend.close();
-  const reopened = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const reopened = await RecordBackend.open(table.open(), { ...UNGATHERED, onFailure });
   const records = table.keys().length - 1;
   expect([reopened.applied.index, reopened.totals.count, records]).toEqual(
     end === 'committed' ? [2, 101, 101] : [1, 1, 1],
