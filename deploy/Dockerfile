@@ -11,7 +11,6 @@ COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts
 COPY tsconfig.json tsconfig.base.json ./
 COPY proto proto
-COPY wasm wasm
 COPY src src
 RUN npm run build
 

@@ -17,11 +17,7 @@ const OUT = resolve(ROOT, '../dist');
 /** The last one is for deploy/health.mjs. */
 const ENTRIES = ['cli/main', 'cli/precompile', 'index', 'client/index', 'cli/index'];
 /** Entries of worker threads. The modules that start them look for them beside themselves. */
-const THREADS = [
-  'storage/level-file-program',
-  'node/snapshot/etcd-export-thread',
-  'node/maintenance/store-hash-thread',
-];
+const THREADS = ['node/maintenance/read-thread'];
 
 /** A call of a method of Logger, by its name or by the level of a note. */
 const LOGS = /(?:\.(?:debug|info|warn|error|fatal)|\[level\])\(/g;

@@ -5,21 +5,11 @@
 
 export * from './alarm-request.ts';
 export * from './auth-request.ts';
-export { KEY_BYTES_MAX as BOLT_KEY_BYTES_MAX } from './bolt-page.ts';
-export {
-  BoltCorruptError,
-  type BoltPosition,
-  BoltReader,
-  type BoltRow,
-  type BoltSource,
-  isBolt,
-} from './bolt-reader.ts';
-export { BoltWriter } from './bolt-writer.ts';
+
 export * from './chunk-pool.ts';
 export * from './configuration.ts';
 export * from './entry-memory.ts';
-export * from './etcd-buckets.ts';
-export { type EtcdSummary, summarizeEtcd } from './etcd-summary.ts';
+
 export * from './internal-request.ts';
 export * from './kv-request.ts';
 export * from './kv-response.ts';

@@ -16,8 +16,6 @@ export interface PeerHello {
   readonly urls?: readonly string[];
   /** Whether the sender's log is empty. */
   readonly emptyLog?: boolean;
-  /** The format of the store whose files the sender takes as a snapshot, if it takes any. */
-  readonly storeFormat?: number;
 }
 
 export interface PeerFrame {
@@ -40,7 +38,6 @@ export interface SnapshotChunk {
 /** Writes field 1 of each message that can begin a stream. */
 export function writeHello(writer: ProtoWriter, hello: PeerHello): void {
   const end = writer.length;
-  writer.numberField(7, hello.storeFormat ?? 0);
   writer.boolField(6, hello.emptyLog === true);
   for (const url of (hello.urls ?? []).toReversed()) writer.bytesField(5, Buffer.from(url));
   writer.numberField(4, hello.protocol);
@@ -57,7 +54,6 @@ export function readHello(bytes: Bytes): PeerHello {
   let to = 0n;
   let protocol = 0;
   let emptyLog = false;
-  let storeFormat = 0;
   const urls: string[] = [];
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
@@ -67,7 +63,6 @@ export function readHello(bytes: Bytes): PeerHello {
     else if (reader.field === 4) protocol = reader.number();
     else if (reader.field === 5) urls.push(reader.text());
     else if (reader.field === 6) emptyLog = reader.bool();
-    else if (reader.field === 7) storeFormat = reader.number();
     else reader.skip();
   }
   return {
@@ -77,7 +72,6 @@ export function readHello(bytes: Bytes): PeerHello {
     protocol,
     ...(urls.length === 0 ? {} : { urls }),
     ...(emptyLog ? { emptyLog } : {}),
-    ...(storeFormat === 0 ? {} : { storeFormat }),
   };
 }
 

@@ -32,6 +32,8 @@ export interface Backend {
   getRecord(main: number, sub: number, isPassing?: boolean): Bytes | undefined;
   /** Adds a record. The backend keeps `keyValue`: the caller must not change it afterwards. */
   putRecord(main: number, sub: number, tombstone: boolean, keyValue: Bytes): void;
+  /** Whether a long read of the records is in flight. No record may be removed meanwhile. */
+  readonly isPinned?: boolean;
   /** Removes a record, which must be there. */
   deleteRecord(main: number, sub: number): void;
   putStoreMark(mark: StoreMark): void;

@@ -33,11 +33,12 @@ export class CompactionJob {
   }
 
   /**
-   * Whether steps do nothing for now: a read that began before the compaction still needs what would be removed, or a
-   * write is in flight, whose records reach the disk before its batch is committed.
+   * Whether steps do nothing for now: a snapshot, or a read that began before the compaction, still needs what would be
+   * removed; or a write is in flight, whose records reach the disk before its batch is committed.
    */
   get blocked(): boolean {
-    return this.#state.writing || this.#state.pins.anyBelow(this.#target ?? this.#state.compactRevision);
+    const { backend, compactRevision, pins, writing } = this.#state;
+    return writing || backend.isPinned === true || pins.anyBelow(this.#target ?? compactRevision);
   }
 
   /** Looks at, or removes, about `keysMax` keys or records. Returns whether the job is done. */

@@ -6,13 +6,11 @@
 export * from './backend.ts';
 export { CompactionJob } from './compaction.ts';
 export * from './event.ts';
-export { type HashedRecords, HashReading, type HashResult } from './hash.ts';
+export { type HashedRecords, HashReading, RecordsHash } from './hash.ts';
 export * from './key-value.ts';
 export * from './operation.ts';
 export { collectRange } from './range.ts';
-export { RecordsHash } from './records-hash.ts';
 export { StoreCorruptError } from './restore.ts';
-export type { PositionBatch } from './sorted-places.ts';
 export type { LeaseBook, MemoryUse, StoreCounters } from './state.ts';
 export { finish, KEYS_PER_STEP, type Steps } from './steps.ts';
 export * from './store.ts';

@@ -9,6 +9,7 @@
 
 import { assert, type Bytes, type Key } from '../base/index.ts';
 import type { StoreMark } from './backend.ts';
+import type { KeyIndex } from './key-index.ts';
 import { IndexedFields } from './key-value.ts';
 import type { StoreState } from './state.ts';
 
@@ -109,4 +110,22 @@ export class Restoration {
     this.#sub = sub;
     if (sub > 0) this.#state.operationCounts.set(main, sub + 1);
   }
+}
+
+/**
+ * Whether the record main.sub of a key is one that a compaction had removed. It is if the index does not have it. An
+ * index that was built from the records has it, and then the key's next revision may give it away: a finished
+ * compaction would have removed the record, or the key is created again without a delete in between.
+ */
+export function isStray(index: KeyIndex, key: Key, main: number, sub: number, finished: number): boolean {
+  let version: number | undefined;
+  // One revision at a time, the oldest first. Empty ones are pauses.
+  for (const [nextMain, nextSub, , nextVersion] of index.history(key, 1)) {
+    if (nextMain === undefined) continue;
+    if (version !== undefined) return nextMain <= finished || (version > 0 && nextVersion === 1);
+    if (nextMain !== main || nextSub !== sub) continue;
+    if (nextVersion === 0) return main < finished;
+    version = nextVersion;
+  }
+  return version === undefined;
 }

@@ -15,7 +15,7 @@
  *     compaction.ts removes old revisions              restore.ts    builds the index from the records
  */
 
-import { assert, type Bytes, EMPTY_BYTES, RequestError } from '../base/index.ts';
+import { assert, type Bytes, EMPTY_BYTES, type Key, RequestError } from '../base/index.ts';
 import type { Backend, StoreMark } from './backend.ts';
 import { CompactionJob } from './compaction.ts';
 import type { Event, History, PinnedRevision, RevisionEvents } from './event.ts';
@@ -34,7 +34,7 @@ import type {
   TxnResult,
 } from './operation.ts';
 import { collectRange, StoredRange } from './range.ts';
-import { Restoration } from './restore.ts';
+import { isStray, Restoration } from './restore.ts';
 import { SavedIndexReader, savedBlocks } from './saved-index.ts';
 import { type LeaseBook, type MemoryUse, type StoreCounters, StoreState } from './state.ts';
 import { finish, KEYS_PER_STEP, type Steps } from './steps.ts';
@@ -86,6 +86,11 @@ export class Store implements History {
   /** To be called after the last record. Throws StoreCorruptError if some are missing. */
   restoreDone(mark: StoreMark): void {
     this.#restoration.done(mark);
+  }
+
+  /** Whether a record was removed by a compaction and has come back (restore.ts). */
+  isStray(key: Key, main: number, sub: number, finishedCompactRevision: number): boolean {
+    return isStray(this.#state.index, key, main, sub, finishedCompactRevision);
   }
 
   /**
@@ -179,8 +184,8 @@ export class Store implements History {
   }
 
   /**
-   * Hashes everything up to `revision` (0 or less for the newest), in slices. Throws RequestError futureRevision,
-   * compacted.
+   * Finds the records that the hash at `revision` (0 for the newest) covers, in slices. Throws RequestError
+   * futureRevision, compacted.
    */
   hashKv(revision: number): HashReading {
     return new HashReading(this.#state, revision);

@@ -17,7 +17,5 @@ export type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
 export type { Reads } from './read/reader.ts';
 export { Reader } from './read/reader.ts';
 export { ResponseBudget } from './read/response-budget.ts';
-export { restoreSnapshot } from './snapshot/directory-from-snapshot.ts';
-export { type SavedSnapshot, saveForEtcd } from './snapshot/etcd-export.ts';
-export { EtcdImport, NoEtcdSnapshotError } from './snapshot/etcd-import.ts';
+export { restoreSnapshot } from './restore-directory.ts';
 export { nextTick, pause, SLICE_MS, Slices } from './turn.ts';

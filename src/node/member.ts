@@ -14,10 +14,10 @@ import type {
   MachineResult,
 } from '../machine/index.ts';
 import type { RangeOperation, RangeResult } from '../mvcc/index.ts';
+import type { SavedSnapshot } from '../snapshot/index.ts';
 import type { AuthTracker } from './auth/auth-tracker.ts';
 import type { DiskStatus } from './quota/disk-space.ts';
 import type { Reads } from './read/reader.ts';
-import type { SavedSnapshot } from './snapshot/etcd-export.ts';
 
 export type { LeaseTime } from '../codec/index.ts';
 export type { Alarm, AlarmResult, ClusterMember, LeaseGrantResult } from '../machine/index.ts';

@@ -62,7 +62,7 @@ export interface NodeParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly observer: NodeObserver;
-  readonly directory: Pick<DataDirectory, 'paths' | 'stageSnapshot' | 'removeReplaced'>;
+  readonly directory: Pick<DataDirectory, 'paths' | 'stage' | 'removeReplaced'>;
   readonly state: AppliedState;
   readonly watchable: WatchableStore;
   readonly transport: PeerTransport;

@@ -21,9 +21,11 @@ import {
   type SnapshotMark,
   type SoftState,
 } from '../raft/index.ts';
+import type { SavedSnapshot } from '../snapshot/index.ts';
 import { BackendCorruptError, BackendFailedError } from '../storage/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
 import { Applier } from './apply/applier.ts';
+import { SnapshotInstall } from './apply/snapshot-install.ts';
 import { AuthTracker } from './auth/auth-tracker.ts';
 import { LeaseCalls } from './lease/lease-calls.ts';
 import { LeaseKeeper } from './lease/lease-keeper.ts';
@@ -33,6 +35,7 @@ import type { RaftLog } from './log/raft-log.ts';
 import { AutoCompaction, proposeCompaction } from './maintenance/auto-compaction.ts';
 import { Compactor } from './maintenance/compactor.ts';
 import { Defragmentation } from './maintenance/defragmentation.ts';
+import { snapshotForBackup, snapshotForPeer } from './maintenance/take-snapshot.ts';
 import type { ClusterMember, HashAt, Member, MemberStatus, Outcome, Proposal } from './member.ts';
 import { ClusterEventLog } from './membership/cluster-event-log.ts';
 import { DataLostError, MemberRemovedError } from './membership/exclusion.ts';
@@ -46,10 +49,6 @@ import { DiskSpace, type StoredPart } from './quota/disk-space.ts';
 import { MemoryQuota } from './quota/memory-quota.ts';
 import { Quota } from './quota/quota.ts';
 import { Reader, type Reads } from './read/reader.ts';
-import type { SavedSnapshot } from './snapshot/etcd-export.ts';
-import { SnapshotInstall } from './snapshot/snapshot-install.ts';
-import { takeSnapshot } from './snapshot/take-snapshot.ts';
-import { saveFromBackend } from './snapshot/threaded-export.ts';
 
 /** Slow applies that are logged. */
 const SLOW_APPLIES_PER_SECOND_MAX = 10;
@@ -194,8 +193,8 @@ export class Node implements Member, LogOwner {
     if (entries.some(({ kind }) => kind === 'configuration')) this.peers.logged(entries);
   }
 
-  takeSnapshot(asFiles: boolean): Promise<TakenSnapshot> {
-    return takeSnapshot(this.#parts, asFiles);
+  takeSnapshot(): Promise<TakenSnapshot> {
+    return snapshotForPeer(this.#parts.state.backend);
   }
 
   async installSnapshot(mark: SnapshotMark): Promise<void> {
@@ -374,7 +373,7 @@ export class Node implements Member, LogOwner {
   }
 
   async snapshot(): Promise<SavedSnapshot> {
-    return await saveFromBackend(this.#parts.state.backend, this.#parts.logger);
+    return await snapshotForBackup(this.#parts.state.backend);
   }
 
   defragment(): Promise<void> {

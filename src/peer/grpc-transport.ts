@@ -16,7 +16,7 @@ import type { PeerObserver } from './observer.ts';
 import { PeerLink } from './peer-link.ts';
 import { RequestChannel } from './request-channel.ts';
 import { SnapshotUpload } from './snapshot-upload.ts';
-import type { Exclusion, OutgoingSnapshot, PeerAddress, PeerGreeting, PeerTransport } from './transport.ts';
+import type { Exclusion, OutgoingSnapshot, PeerAddress, PeerTransport } from './transport.ts';
 
 export interface GrpcPeersOptions {
   readonly clusterId: bigint;
@@ -31,8 +31,6 @@ export interface GrpcPeersOptions {
   readonly openChannel: OpenChannel;
   /** Whether this member's log is empty at the moment. */
   readonly hasEmptyLog?: () => boolean;
-  /** The format of this member's store, if its files can be sent as a snapshot, and others can be taken as one. */
-  readonly storeFormat?: number;
   /** Called when a peer says that this member is excluded. */
   readonly excluded?: (why: Exclusion) => void;
   /** See PeerReceiver. */
@@ -51,8 +49,6 @@ export class GrpcPeers implements PeerTransport {
   readonly #logger: Logger;
   readonly #links = new Map<MemberId, PeerLink>();
   readonly #lines = new Map<MemberId, RequestChannel>();
-  /** Peers that take files as a snapshot. */
-  readonly #takeFiles = new Set<MemberId>();
   readonly #uploads = new Set<SnapshotUpload>();
   /** Links that are being closed. */
   readonly #leaving = new Set<Promise<void>>();
@@ -65,7 +61,6 @@ export class GrpcPeers implements PeerTransport {
       memberId: options.memberId,
       urls: options.urls ?? [],
       hasEmptyLog: options.hasEmptyLog,
-      storeFormat: options.storeFormat,
     };
     this.#logger = options.logger.named('peer');
   }
@@ -89,15 +84,8 @@ export class GrpcPeers implements PeerTransport {
   }
 
   /** The peer has connected to this member, so it is up: connects to it without waiting. */
-  heardFrom({ id, storeFormat }: PeerGreeting): void {
-    const link = this.#links.get(id);
-    link?.hasten();
-    if (link !== undefined && storeFormat > 0 && storeFormat === this.#options.storeFormat) this.#takeFiles.add(id);
-    else this.#takeFiles.delete(id);
-  }
-
-  takesFiles(peer: MemberId): boolean {
-    return this.#takeFiles.has(peer);
+  heardFrom({ id }: PeerAddress): void {
+    this.#links.get(id)?.hasten();
   }
 
   isConnected(peer: MemberId): boolean {
@@ -149,7 +137,6 @@ export class GrpcPeers implements PeerTransport {
     this.#links.delete(id);
     this.#lines.get(id)?.close();
     this.#lines.delete(id);
-    this.#takeFiles.delete(id);
     const left = link.close().finally(() => this.#leaving.delete(left));
     this.#leaving.add(left);
   }

@@ -29,15 +29,13 @@ export interface Identity {
   readonly urls?: readonly string[];
   /** Whether its log is empty at the moment. */
   readonly hasEmptyLog?: (() => boolean) | undefined;
-  /** The format of the store whose files it takes as a snapshot; 0 or nothing: none. */
-  readonly storeFormat?: number | undefined;
 }
 
 export function helloTo(to: MemberId, identity: Identity): PeerHello {
-  const { clusterId, memberId, urls = [], hasEmptyLog, storeFormat = 0 } = identity;
+  const { clusterId, memberId, urls = [], hasEmptyLog } = identity;
   const emptyLog = hasEmptyLog?.() === true;
   const from = memberIdOf(memberId);
-  return { clusterId, from, to: memberIdOf(to), protocol: PEER_PROTOCOL, urls, emptyLog, storeFormat };
+  return { clusterId, from, to: memberIdOf(to), protocol: PEER_PROTOCOL, urls, emptyLog };
 }
 
 const MISMATCH_REMEDY =

@@ -23,7 +23,7 @@ import { LogThrottle } from './log-throttle.ts';
 import type { PeerObserver } from './observer.ts';
 import { sendState } from './state-upload.ts';
 import { StreamGuard } from './stream-guard.ts';
-import type { OutgoingSnapshot, PeerGreeting, PeerReceiver } from './transport.ts';
+import type { OutgoingSnapshot, PeerAddress, PeerReceiver } from './transport.ts';
 
 export interface PeerServiceOptions {
   readonly clusterId: bigint;
@@ -31,7 +31,7 @@ export interface PeerServiceOptions {
   readonly memberId: MemberId;
   readonly receiver: PeerReceiver;
   /** Called after each valid hello: a peer that can connect can be reached. */
-  readonly heardFrom?: ((peer: PeerGreeting) => void) | undefined;
+  readonly heardFrom?: ((peer: PeerAddress) => void) | undefined;
   /** The members that this one knows of. */
   readonly members: () => readonly PeerMember[];
   /** This member's whole state, for a member that has lost its own. */

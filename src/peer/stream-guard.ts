@@ -9,7 +9,7 @@ import type { CallContext, DuplexStream } from '../wire/index.ts';
 import { envelopeProblem, exclusionEnd, helloProblem, type Identity } from './hello.ts';
 import type { LogThrottle } from './log-throttle.ts';
 import type { PeerObserver } from './observer.ts';
-import type { PeerGreeting, PeerReceiver } from './transport.ts';
+import type { PeerAddress, PeerReceiver } from './transport.ts';
 
 export interface StreamGuardOptions {
   readonly identity: Identity;
@@ -19,7 +19,7 @@ export interface StreamGuardOptions {
   readonly logThrottle: LogThrottle;
   readonly observer: PeerObserver;
   readonly receiver: Pick<PeerReceiver, 'excludes'>;
-  readonly met: (peer: PeerGreeting) => void;
+  readonly met: (peer: PeerAddress) => void;
 }
 
 export class StreamGuard {
@@ -51,7 +51,7 @@ export class StreamGuard {
       return false;
     }
     this.#from = from;
-    this.#options.met({ id: from, urls: hello.urls ?? [], storeFormat: hello.storeFormat ?? 0 });
+    this.#options.met({ id: from, urls: hello.urls ?? [] });
     return true;
   }
 

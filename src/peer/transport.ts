@@ -33,8 +33,6 @@ export interface PeerTransport {
   send(messages: readonly Message[]): void;
   /** Whether this member is connected to that one, as far as it knows. */
   isConnected(peer: MemberId): boolean;
-  /** Whether that member takes snapshots that consist of this member's files. */
-  takesFiles(peer: MemberId): boolean;
   /**
    * Sends a snapshot beside the stream of messages. Resolves when the peer has received and handled all of it. Rejects
    * with an Error if it has not, or if that is unknown.
@@ -54,12 +52,6 @@ export interface PeerTransport {
  * know what it has voted for and acknowledged.
  */
 export type Exclusion = 'removed' | 'dataLost';
-
-/** What a member says of itself when it connects. */
-export interface PeerGreeting extends PeerAddress {
-  /** The format of the files that it takes as a snapshot; 0: none. */
-  readonly storeFormat: number;
-}
 
 /** Receives what other members send. */
 export interface PeerReceiver {

@@ -139,7 +139,7 @@ export class Replica {
     if (found !== undefined) upstream.expect(found.origin.clusterId);
     const copy = found ?? (await firstCopy(options, directory));
     await directory.use(copy);
-    const state = await CopiedState.load(copy.backend, clock);
+    const state = await CopiedState.load(copy.backend, clock, logger);
     const { currentRevision, compactRevision } = state;
     logger.info('opened the copy', { revision: currentRevision, 'compact-revision': compactRevision });
     const replica = new Replica({ ...options, memberId: copy.origin.memberId }, directory, state, disk);

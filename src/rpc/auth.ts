@@ -12,7 +12,6 @@
 import { randomInt } from 'node:crypto';
 import { type Bytes, type Clock, RequestError, Status } from '../base/index.ts';
 import {
-  BOLT_KEY_BYTES_MAX,
   encodeAuthenticate,
   encodeUserAdd,
   encodeUserChangePassword,
@@ -22,6 +21,7 @@ import {
 } from '../codec/index.ts';
 import { authpb, etcdserverpb as pb } from '../gen/etcd.js';
 import type { AuthOutcome, Member, Proposal } from '../node/index.ts';
+import { BOLT_KEY_BYTES_MAX } from '../snapshot/index.ts';
 import { type CallContext, CallError, type Message, type Method } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import type { JwtTokens } from './auth/jwt-tokens.ts';

@@ -1,17 +1,33 @@
 /**
- * What is on the disk. Start at data-directory.ts. `wal*` is Raft's log. `record-*` is the applied state in LevelDB,
- * whose files `level-*` also reads and writes itself, because that is quicker. `snapshot-*` is that state on its way to
- * others.
+ * What is on the disk. Start at datadir/data-directory.ts. wal/ is Raft's log, and backend/ the applied state in
+ * LevelDB. Long reads use backend/state-snapshot.ts; a new store is filled through backend/record-sink.ts.
  */
 
 export * from './backend/backend.ts';
 export { BATCH_BYTES_ENOUGH, BATCH_INTERVAL_MS, BATCH_SOON_MS, DISK_FULL_RETRY_MS } from './backend/batch-writer.ts';
 export * from './backend/level-database.ts';
 export * from './backend/level-databases.ts';
-export type { OrderedTable, Tables } from './backend/ordered-table.ts';
+export { sharedScanner } from './backend/level-share.ts';
+export type { OrderedTable, TableShare, Tables } from './backend/ordered-table.ts';
 export { RecordBackend } from './backend/record-backend.ts';
-export { BACKEND_FORMAT } from './backend/record-encoding.ts';
+export {
+  BACKEND_FORMAT,
+  decodeChecked,
+  decodeRecord,
+  decodeSummary,
+  encodeChecked,
+  encodeSummary,
+  RECORD_HEAD_BYTES,
+  STATE_KEYS_FROM,
+  type Summary,
+  stateKey,
+  writeRecordValue,
+} from './backend/record-encoding.ts';
+export { recordHash } from './backend/record-hash.ts';
+export { recordKey } from './backend/record-key.ts';
+export * from './backend/record-sink.ts';
 export * from './backend/record-totals.ts';
+export { SNAPSHOTS_OPEN_MAX, type SnapshotContents, StateSnapshot } from './backend/state-snapshot.ts';
 export { claimDirectory, writable } from './datadir/claim-directory.ts';
 export * from './datadir/data-directory.ts';
 export type { IndexFile } from './datadir/index-file.ts';
@@ -19,13 +35,6 @@ export { type ReplacementSource, replaceStore } from './datadir/replace-store.ts
 export { SNAPSHOTS_STAGED_MAX, type StagedSnapshot } from './datadir/store-directory.ts';
 export * from './disk/disk.ts';
 export * from './disk/node-disk.ts';
-export { crcOfRows, mainOfRow, takeEachRow } from './etcd-rows.ts';
-export { STATE_CHUNK_BYTES_MAX } from './snapshot-encoding.ts';
-export type { PackedState } from './snapshot-files.ts';
-export type { ImportedState, ImportedStates } from './snapshot-rows.ts';
-export { type SnapshotSummary, summarize } from './snapshot-summary.ts';
-export { FILES_RECORDS_MIN, openStateFiles } from './state-files.ts';
-export { SNAPSHOTS_OPEN_MAX } from './table-snapshot.ts';
 export * from './wal/wal.ts';
 export type { WalCut } from './wal/wal-end.ts';
 export * from './wal/wal-error.ts';

@@ -15,7 +15,7 @@ import { expect, test } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
 import { snapshotStatus } from '../../src/cli/snapshot/snapshot-status.ts';
 import type { AppliedState } from '../../src/node/apply/applied-state.ts';
-import { hashKvAt, keysAt, restored, withSample } from '../support/restored-state.ts';
+import { hashesAt, keysAt, restored, withSample } from '../support/restored-state.ts';
 
 const sample = (name: string): URL => new URL(`../storage/testdata/etcd/${name}.db.gz`, import.meta.url);
 
@@ -25,9 +25,6 @@ async function imported(name: string, work: (state: AppliedState) => void | Prom
   await withSample(sample(name), (file, directory) => restored(file, directory, work, { logger }));
   return warnings;
 }
-
-const hashes = ({ store }: AppliedState, ...revisions: readonly number[]): number[] =>
-  revisions.map((revision) => hashKvAt(store, revision));
 
 test.each([
   ['history', 'd6778dc2, 295, 27, 57 kB, 3.7.0'],
@@ -41,10 +38,10 @@ test.each([
 });
 
 test('the history from the compacted revision on is imported unchanged', async () => {
-  await imported('history', (state) => {
+  await imported('history', async (state) => {
     const { store } = state;
     expect([store.currentRevision, store.compactRevision]).toEqual([295, 100]);
-    expect(hashes(state, 100, 137, 200, 295)).toEqual([3986090247, 605701983, 1519150977, 186724145]);
+    expect(await hashesAt(state, 100, 137, 200, 295)).toEqual([3986090247, 605701983, 1519150977, 186724145]);
     expect(keysAt(store)).toHaveLength(27);
     expect(keysAt(store)).toEqual(
       expect.arrayContaining([
@@ -62,7 +59,7 @@ test('the history from the compacted revision on is imported unchanged', async (
 
 test('leases, users and roles are imported with everything that belongs to them', async () => {
   await imported('leases-auth', async (state) => {
-    expect(hashes(state, 10, 14)).toEqual([795232640, 2687263030]);
+    expect(await hashesAt(state, 10, 14)).toEqual([795232640, 2687263030]);
     const { auth, leases } = state.machine;
     const found = Array.from(leases.all(), ({ id, ttl, remainingTtl }) => [
       id.toString(16),
@@ -94,16 +91,16 @@ test('leases, users and roles are imported with everything that belongs to them'
 });
 
 test('values of any size are imported', async () => {
-  await imported('large', (state) => {
-    expect(hashes(state, 50, 90, 98)).toEqual([951691713, 4222363872, 2458750268]);
+  await imported('large', async (state) => {
+    expect(await hashesAt(state, 50, 90, 98)).toEqual([951691713, 4222363872, 2458750268]);
     expect(keysAt(state.store)).toHaveLength(81);
     expect(keysAt(state.store, 50)).toHaveLength(49);
   });
 });
 
 test('an alarm is imported with a note; members are not imported', async () => {
-  const warnings = await imported('members3', (state) => {
-    expect(hashes(state, 10, 20, 28)).toEqual([845342264, 1857041624, 33730571]);
+  const warnings = await imported('members3', async (state) => {
+    expect(await hashesAt(state, 10, 20, 28)).toEqual([845342264, 1857041624, 33730571]);
     expect(state.machine.alarms()).toEqual([{ memberId: 16190939926832543764n, type: 'nospace' }]);
     expect(state.machine.membership.list().map(({ peerUrls }) => peerUrls)).toEqual([['http://localhost:2380']]);
   });
@@ -111,9 +108,9 @@ test('an alarm is imported with a note; members are not imported', async () => {
 });
 
 test('a store whose newest record was compacted away is still at its newest revision', async () => {
-  await imported('etcd-3.4', (state) => {
+  await imported('etcd-3.4', async (state) => {
     expect([state.store.currentRevision, state.store.compactRevision]).toEqual([9, 9]);
-    expect(hashes(state, 9)).toEqual([421668219]);
+    expect(await hashesAt(state, 9)).toEqual([421668219]);
     expect(keysAt(state.store)).toEqual([
       'k/1 = leased (2/7/2)',
       'k/2 = again (3/8/2)',
@@ -124,9 +121,9 @@ test('a store whose newest record was compacted away is still at its newest revi
 });
 
 test('the mark of a revision that etcdutl has raised is kept, and cannot be read', async () => {
-  await imported('bumped', (state) => {
+  await imported('bumped', async (state) => {
     expect([state.store.currentRevision, state.store.compactRevision]).toEqual([1019, 1016]);
-    expect(hashes(state, 1017, 1018, 1019)).toEqual([2180785908, 424126797, 2751391880]);
+    expect(await hashesAt(state, 1017, 1018, 1019)).toEqual([2180785908, 424126797, 2751391880]);
     expect(keysAt(state.store)).toHaveLength(5);
   });
 });

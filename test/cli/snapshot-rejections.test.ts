@@ -8,10 +8,10 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
-import { SnapshotFile } from '../../src/cli/snapshot/snapshot-file.ts';
 import { restoreFile } from '../../src/cli/snapshot/snapshot-restore.ts';
 import { snapshotStatus } from '../../src/cli/snapshot/snapshot-status.ts';
 import { AppliedState } from '../../src/node/apply/applied-state.ts';
+import { SnapshotFile } from '../../src/snapshot/snapshot-file.ts';
 import { LevelDatabases, NodeDisk } from '../../src/storage/index.ts';
 import { keysAt, restored, withSample } from '../support/restored-state.ts';
 
@@ -97,9 +97,9 @@ function restore(file: string, directory: string, bump = 0): Promise<void> {
 
 test('a member that has started while the file was unpacked keeps its data', async () => {
   await withSample(SAMPLES[0][1], async (file, directory) => {
-    vi.spyOn(SnapshotFile, 'open').mockImplementationOnce(async (path) => {
+    vi.spyOn(SnapshotFile, 'open').mockImplementationOnce(async (path, replicaCopy) => {
       await mkdir(join(directory, 'member/wal'), { recursive: true });
-      return await SnapshotFile.open(path);
+      return await SnapshotFile.open(path, replicaCopy);
     });
     const rejection = await restore(file, directory).catch(String);
     expect(await readdir(join(directory, 'member'))).toEqual(['wal']);

@@ -5,7 +5,7 @@ import { compare } from 'bcryptjs';
 import { expect, test } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
 import { SNAPSHOT_USAGE, snapshotCommand } from '../../src/cli/snapshot/snapshot-command.ts';
-import { hashKvAt, keysAt, restored, withSample } from '../support/restored-state.ts';
+import { hashesAt, keysAt, restored, withSample } from '../support/restored-state.ts';
 
 /**
  * Saved by the first released version from a store with this life: six keys fruit/1 to fruit/6 (revisions 2 to 7), a
@@ -16,7 +16,8 @@ const FORMAT_1 = new URL('../storage/testdata/format-1.snapshot.gz', import.meta
 
 test('a snapshot in the first format restores whole: history, leases, users and roles', async () => {
   await withSample(FORMAT_1, (file, directory) =>
-    restored(file, directory, async ({ store, machine }) => {
+    restored(file, directory, async (state) => {
+      const { store, machine } = state;
       expect(store.currentRevision).toBe(15);
       expect(store.compactRevision).toBe(8);
       expect(keysAt(store)).toEqual([
@@ -29,7 +30,7 @@ test('a snapshot in the first format restores whole: history, leases, users and 
         'lamp/2 = off (13/14/2)',
       ]);
       expect(keysAt(store, 9)).toHaveLength(5);
-      expect([9, 12, 15].map((revision) => hashKvAt(store, revision))).toEqual([4156699372, 2193841295, 546353794]);
+      expect(await hashesAt(state, 9, 12, 15)).toEqual([4156699372, 2193841295, 546353794]);
 
       const { auth, leases } = machine;
       expect(Array.from(leases.all(), ({ id, ttl }) => [id.toString(16), ttl, leases.keysOf(id).all()])).toEqual([

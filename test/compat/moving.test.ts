@@ -14,7 +14,7 @@ import { type Bytes, below, type Prng, pick, SeededPrng } from '../../src/base/i
 import { type Client, connect, del, type Operation, put } from '../../src/client/index.ts';
 import { FRESH_SEED } from '../support/fresh-seed.ts';
 import { takePorts } from '../support/ports.ts';
-import { hashKvAt, restored } from '../support/restored-state.ts';
+import { hashesAt, restored } from '../support/restored-state.ts';
 import { runProgram } from '../support/run-program.ts';
 import { etcd, hasEtcd, type Target, watchraft } from '../support/servers.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
@@ -149,8 +149,9 @@ async function move(directory: string, seed: number): Promise<void> {
   await run(restorer, 'snapshot', 'restore', at('second.db'), `--data-dir=${at('etcd-again')}`, ...RESTORED);
   const third = await lived(etcd, at('etcd-again'), at('third.db'), compared(second));
 
-  await restored(at('third.db'), at('ours-again'), ({ store, machine }) => {
-    for (const [revision, hash] of third.hashes) expect(hashKvAt(store, revision), `${revision}`).toBe(hash);
+  await restored(at('third.db'), at('ours-again'), async (state) => {
+    const { machine } = state;
+    for (const [revision, hash] of third.hashes) expect(await hashesAt(state, revision), `${revision}`).toEqual([hash]);
     expect(new Set(Array.from(machine.leases.all(), ({ id }) => id))).toEqual(third.leases);
   });
 }

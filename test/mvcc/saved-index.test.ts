@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { type Bytes, below, bytesOf, EMPTY_BYTES, SeededPrng } from '../../src/base/index.ts';
 import { Leases } from '../../src/lease/index.ts';
-import { HashReading, Store, StoreCorruptError, type StoreMark } from '../../src/mvcc/index.ts';
+import { Store, StoreCorruptError, type StoreMark } from '../../src/mvcc/index.ts';
+import { hashOf } from '../support/hash-of.ts';
 import { RecordMap } from '../support/record-map.ts';
 import { restoredStore } from '../support/restored-store.ts';
 
@@ -59,11 +60,6 @@ function saved(store: Store): Bytes[] {
   return [...store.saveIndex()].map((block) => block.slice());
 }
 
-function hashOf(hash: HashReading): unknown {
-  while (!hash.step(10_000));
-  return hash.result();
-}
-
 test('a store with a saved index agrees with the store that saved it', () => {
   const records = new RecordMap();
   const { store, leases: held } = written(records);
@@ -77,7 +73,7 @@ test('a store with a saved index agrees with the store that saved it', () => {
   expect(restored.keys).toBe(store.keys);
   expect(new Map(again.leased())).toEqual(new Map(held.leased()));
   for (let at = store.compactRevision; at <= store.currentRevision; at += 97) {
-    expect(hashOf(restored.hashKv(at))).toEqual(hashOf(store.hashKv(at)));
+    expect(hashOf(restored, records, at)).toEqual(hashOf(store, records, at));
     expect(restored.eventsOf(at)).toEqual(store.eventsOf(at));
   }
   expect(saved(restored)).toEqual(blocks);
@@ -86,7 +82,7 @@ test('a store with a saved index agrees with the store that saved it', () => {
     // The records of both are the same, and can be removed once.
     if (one === restored) while (!job.step(500));
   }
-  expect(hashOf(restored.hashKv(0))).toMatchObject({ compactRevision: store.currentRevision });
+  expect(hashOf(restored, records, 0)).toMatchObject({ compactRevision: store.currentRevision });
 });
 
 test('blocks that cannot have been saved are rejected', () => {
@@ -139,5 +135,5 @@ test('a long history is saved in parts while the key is put', () => {
   for (let at = store.compactRevision; at <= store.currentRevision; at++) {
     expect(restored.eventsOf(at)).toEqual(store.eventsOf(at));
   }
-  expect(hashOf(restored.hashKv(0))).toEqual(hashOf(store.hashKv(0)));
+  expect(hashOf(restored, records, 0)).toEqual(hashOf(store, records, 0));
 });

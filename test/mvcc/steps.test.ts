@@ -18,6 +18,7 @@ import {
 } from '../../src/mvcc/index.ts';
 import { StoreState } from '../../src/mvcc/state.ts';
 import { planSteps } from '../../src/mvcc/txn.ts';
+import { hashOf } from '../support/hash-of.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { rangeOperation } from '../support/range-operation.ts';
 import { readResult } from '../support/read-results.ts';
@@ -47,10 +48,8 @@ class World {
   /** All that a client can see. */
   view(): unknown {
     const { store } = this;
-    const hash = store.hashKv(0);
-    while (!hash.step(KEYS)) continue;
     const read = readResult(finish(store.readTxnSteps(txn([range({ countOnly: true }), range({ limit: 3 })]))));
-    return { revision: store.currentRevision, all: store.range(range()), hash: hash.result(), read };
+    return { revision: store.currentRevision, all: store.range(range()), hash: hashOf(store, this.records), read };
   }
 }
 

@@ -13,15 +13,14 @@ import type { Leases } from '../../src/lease/index.ts';
 import {
   type CompactionJob,
   type DeleteRangeOperation,
-  type HashedRecords,
-  type HashReading,
+  HashReading,
   type OperationResult,
   type PutOperation,
   type RangeOperation,
-  RecordsHash,
   type Store,
   type TxnOperation,
 } from '../../src/mvcc/index.ts';
+import { hashRecords } from '../support/hash-of.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { type ReadResult, readResult } from '../support/read-results.ts';
 import { RecordMap } from '../support/record-map.ts';
@@ -182,25 +181,11 @@ class Pair {
     const underway = this.underway[index];
     if (underway === undefined) return;
     const { reading } = underway;
-    // A hash may get records without looking for them, or be made by another thread.
-    if ('offer' in reading && reading.stage === 'hash') {
-      expect({ hash: this.#hashOfAll(reading.counted) }).toEqual({
-        hash: (underway.expected as { hash: number }).hash,
-      });
-      for (const record of this.records.scan().slice(0, 4 * rows)) reading.offer(record);
-    }
     if (!reading.step(rows)) return;
-    expect(reading.result()).toMatchObject(underway.expected);
+    const result = reading instanceof HashReading ? hashRecords(reading.result(), this.records) : reading.result();
+    reading.close();
+    expect(result).toMatchObject(underway.expected);
     this.underway.splice(index, 1);
-  }
-
-  #hashOfAll({ revision, compactRevision, kept }: HashedRecords): number {
-    const hash = new RecordsHash(revision, compactRevision);
-    for (const places of kept) hash.keep(places);
-    for (const { main, sub, tombstone, keyValue } of this.records.scan()) {
-      hash.add(main, sub, tombstone, keyValue, 0, keyValue.length);
-    }
-    return hash.result();
   }
 
   #remove(keys: number): void {

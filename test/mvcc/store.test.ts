@@ -13,6 +13,7 @@ import {
   Store,
   StoreCorruptError,
 } from '../../src/mvcc/index.ts';
+import { hashOf } from '../support/hash-of.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { rangeOperation as range } from '../support/range-operation.ts';
 import { readResult } from '../support/read-results.ts';
@@ -38,8 +39,12 @@ function isThere(key: Key): Compare {
   return { range: rangeOf(key, ''), result: 'greater', operand: { target: 'version', number: 0 } };
 }
 
+const recordsOf = new WeakMap<Store, RecordMap>();
+
 function newStore(records = new RecordMap()): { store: Store; records: RecordMap } {
-  return { store: new Store(records, leasesOf(LEASE)), records };
+  const store = new Store(records, leasesOf(LEASE));
+  recordsOf.set(store, records);
+  return { store, records };
 }
 
 /** A pair as 'key=value'. */
@@ -57,9 +62,7 @@ function toldEvents(events: readonly Event[]): string[] {
 }
 
 function hash(store: Store, revision: number): number {
-  const reading = store.hashKv(revision);
-  while (!reading.step(1));
-  return reading.result().hash;
+  return hashOf(store, recordsOf.get(store) ?? expect.unreachable(), revision).hash;
 }
 
 function restarted(records: RecordMap): Store {
@@ -434,7 +437,4 @@ test('a large value ends a slice', () => {
     expect(steps.next().done).toBe(false);
     expect(finish(steps).count).toBe(3);
   }
-  const reading = store.hashKv(0);
-  expect(reading.step(1000)).toBe(false);
-  reading.close();
 });

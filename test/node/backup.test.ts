@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Node } from '../../src/node/index.ts';
 import { encodeMessage } from '../../src/rpc/message.ts';
-import { SNAPSHOTS_OPEN_MAX } from '../../src/storage/table-snapshot.ts';
+import { SNAPSHOTS_OPEN_MAX } from '../../src/storage/backend/state-snapshot.ts';
 import { MemoryCluster } from '../support/memory-cluster.ts';
 
 let cluster: MemoryCluster;

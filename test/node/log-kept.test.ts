@@ -113,7 +113,7 @@ async function leading(
     takeSnapshot: async () => {
       const { applied } = raft.status();
       async function* chunks(): AsyncIterable<Uint8Array> {}
-      return { position: { index: applied, term: log.term }, snapshot: { chunks: chunks(), close: () => undefined } };
+      return { position: { index: applied, term: log.term }, chunks: chunks(), close: () => undefined };
     },
     installSnapshot: () => Promise.resolve(),
     snapshotNotSent: (_, error) => failed(error),

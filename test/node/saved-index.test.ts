@@ -44,7 +44,7 @@ class Stored {
   ): Promise<[boolean, string[]]> {
     const backend = await RecordBackend.open(this.table.open(), { ...UNGATHERED, onFailure: () => undefined });
     const logger = { ...SILENT_LOGGER, warn: (message: string) => void this.warnings.push(message) };
-    const directory = { backend, indexFile: new IndexFile(this.disk, MEMBER), pack: () => Promise.resolve(undefined) };
+    const directory = { backend, indexFile: new IndexFile(this.disk, MEMBER) };
     const saved = new SavedIndex({ directory, clock: new SimulatedClock(), logger });
     const state = await saved.load();
     const keys = keysAt(state.store);
@@ -186,7 +186,7 @@ test.each(['add', 'read'] as const)('an index that lacks a delete after a failed
 test.each([false, true])('a save is noted only with all deletes since it began (one fails: %s)', async (fails) => {
   const stored = await Stored.with('a', 'b', 'c');
   await stored.life(async (state, saved) => {
-    stored.put(state, ...Array.from({ length: 3000 }, () => 'c'));
+    stored.put(state, ...Array.from({ length: 10_100 }, () => 'c'));
     const putNote = vi.spyOn(state.backend, 'putNote');
     // All blocks are written by then.
     vi.spyOn(stored.disk, 'syncDirectory').mockImplementationOnce(async () => {
@@ -196,7 +196,9 @@ test.each([false, true])('a save is noted only with all deletes since it began (
       putNote.mockClear();
       if (fails) failOnce('add');
     });
-    await saved.pack(state);
+    const checkpoint = vi.spyOn(state.backend, 'checkpoint');
+    saved.checkpointed(state);
+    await vi.waitFor(() => expect(checkpoint).toHaveResolved());
     // A crash could come between two notes.
     expect(putNote).toHaveBeenCalledOnce();
   }, true);

@@ -69,8 +69,8 @@ test('it is sent at once to a member that was started again', async () => {
 
 test('a snapshot is closed if the log has dropped its entry while it was taken', async () => {
   const { cluster, member, tables, node } = await setUp();
-  const taken = await cluster.settled(node.takeSnapshot(false));
-  const close = vi.spyOn(taken.snapshot, 'close');
+  const taken = await cluster.settled(node.takeSnapshot());
+  const close = vi.spyOn(taken, 'close');
   const request = encodeMessage(pb.PutRequest, { key: bytesOf('a') });
   for (let i = 0; i < 50; i++) await cluster.settled(node.propose({ kind: 'put', request }));
   vi.spyOn(node, 'takeSnapshot').mockResolvedValueOnce(taken);

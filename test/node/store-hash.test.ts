@@ -5,7 +5,7 @@ import { bytesOf } from '../../src/base/index.ts';
 import { Store } from '../../src/mvcc/index.ts';
 import type { StoreParts } from '../../src/node/apply/replaceable-store.ts';
 import { Reader } from '../../src/node/read/reader.ts';
-import { FILES_RECORDS_MIN, LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
+import { LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
@@ -19,7 +19,7 @@ async function compactedAt(path: string, revision: number): Promise<StoreParts> 
   });
   const store = new Store(backend, leasesOf());
   const put = { value: bytesOf('v'), lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
-  for (let i = 0; i < FILES_RECORDS_MIN + 2000; i++) store.apply({ kind: 'put', key: `key-${i % 1000}`, ...put });
+  for (let i = 0; i < 3000; i++) store.apply({ kind: 'put', key: `key-${i % 1000}`, ...put });
   const job = store.compact(revision);
   while (!job.step(1000));
   backend.commit({ index: 1, term: 1 });

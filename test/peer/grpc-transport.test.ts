@@ -144,19 +144,6 @@ describe('connecting', () => {
     expect(connected?.fields).toEqual({ peer: '2', url: url(port) });
   });
 
-  test('files are for a peer that takes those of the same format', async () => {
-    const one = world.transport('1', { storeFormat: 4 });
-    const [, port] = await world.serve('1', inbox, { heardFrom: (peer) => one.heardFrom(peer) });
-    one.setPeers(['2', '3', '4'].map((id) => ({ id, urls: [] })));
-    const formats = { 2: undefined, 3: 5, 4: 4 };
-    for (const [id, storeFormat] of Object.entries(formats)) {
-      const peer = world.transport(id, storeFormat === undefined ? {} : { storeFormat });
-      peer.setPeers([{ id: '1', urls: [url(port)] }]);
-      await world.until(() => peer.isConnected('1'));
-    }
-    expect(['2', '3', '4', '5'].filter((id) => one.takesFiles(id))).toEqual(['4']);
-  });
-
   test('a peer that comes back and connects first is answered at once', async () => {
     const [gone, port] = await world.serve('2', inbox);
     await gone.close();

@@ -372,7 +372,6 @@ export class SimulatedMember {
           return transport.sendSnapshot(message, snapshot);
         },
         isConnected: (peer) => transport.isConnected(peer),
-        takesFiles: (peer) => transport.takesFiles(peer),
         ask: (to, question) => transport.ask(to, question),
         close: () => transport.close(),
       },

@@ -10,7 +10,7 @@
  * history, and nothing that was acknowledged may be missing.
  */
 
-import { below, type Prng, SeededPrng } from '../../src/base/index.ts';
+import { below, type Prng, RequestError, SeededPrng } from '../../src/base/index.ts';
 import type { ClusterMember, Node } from '../../src/node/index.ts';
 import { MemoryNetwork } from '../support/memory-network.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
@@ -263,6 +263,8 @@ export class Simulation {
       this.#hashes.set(place, known);
       ensure(hash === known, () => `at revision ${place} the hash of ${node.memberId} is ${hash}, of another ${known}`);
     } catch (error) {
+      // The hash reads the table, which lacks the newest records while it cannot be written.
+      if (error instanceof RequestError && ['noSpace', 'logFailed', 'stopped'].includes(error.code)) return;
       this.#violation ??= error;
     }
   }

@@ -6,7 +6,7 @@
 import { copyFile, link, mkdir, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { present } from '../../src/base/index.ts';
-import { encodeLevelLog, type LevelLogRest, levelLogRecords } from '../../src/storage/backend/level-log.ts';
+import { type LevelLogRest, levelLogRecords } from '../../src/storage/backend/level-log.ts';
 import { BackendCorruptError, DataDirectoryError, LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
 import { bytes, scanned } from '../suites/backend.suite.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
@@ -211,12 +211,13 @@ test('a cut log gives the state after some commit', async () => {
   }
 });
 
-test('a log is read up to any changed byte', () => {
-  const log = Buffer.concat(Array.from({ length: 100 }, (_, i) => encodeLevelLog(bytes(valueOf(i, VALUE_BYTES)))));
-  expect(levelLogRecords(log)).toHaveLength(100);
+test('a log is read up to any changed byte', async () => {
+  const log = await readFile(present((await filesOf(await copy(), '.log'))[0], 'a log'));
+  const { length } = levelLogRecords(log);
+  expect(length).toBeGreaterThan(1);
   for (let at = 0; at < 4000; at++) {
     log[at] = (log[at] ?? 0) ^ (1 << (at % 8));
-    expect(levelLogRecords(log).length, `byte ${at}`).toBeLessThan(100);
+    expect(levelLogRecords(log).length, `byte ${at}`).toBeLessThan(length);
     log[at] = (log[at] ?? 0) ^ (1 << (at % 8));
   }
 });

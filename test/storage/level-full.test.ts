@@ -99,12 +99,12 @@ test.skipIf(!hasMounts()).each([
     const again = await open();
     expect(again.applied.index).toBe(main);
     let last = 1;
-    for await (const records of again.scan()) {
-      for (const record of records) {
-        expect(record.main).toBe(++last);
-        expect(isSame(record.keyValue, last)).toBe(true);
-      }
-    }
+    const snapshot = await again.records();
+    const records = snapshot.scanRecords((found, _sub, _tombstone, bytes, from, to) => {
+      expect(found).toBe(++last);
+      expect(isSame(bytes.subarray(from, to), last)).toBe(true);
+    });
+    for await (const _ of records);
     expect(last).toBe(main);
     await again.close();
   } finally {

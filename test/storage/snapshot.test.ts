@@ -2,6 +2,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { below, present, SeededPrng } from '../../src/base/index.ts';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from '../../src/peer/index.ts';
+import { encodePeerSnapshot, fromPeerSnapshot } from '../../src/snapshot/index.ts';
+import { STATE_CHUNK_BYTES_MAX } from '../../src/snapshot/peer/peer-writer.ts';
 import {
   BackendCorruptError,
   type DataDirectory,
@@ -10,7 +12,6 @@ import {
   NodeDisk,
   openDataDirectory,
   SNAPSHOTS_STAGED_MAX,
-  STATE_CHUNK_BYTES_MAX,
   type StagedSnapshot,
   type Tables,
   WalCorruptError,
@@ -67,13 +68,15 @@ test('a changed or cut snapshot is rejected', async () => {
   for (let at = 0; at < present(whole, 'a chunk').length; at++) {
     const damaged = present(whole, 'a chunk').slice();
     damaged[at] = (damaged[at] ?? 0) ^ (1 << (at % 8));
-    await expect(directory.stageSnapshot(given([damaged])), `byte ${at}`).rejects.toThrow('damaged');
-    await expect(directory.stageSnapshot(given([damaged.subarray(0, at)])), `until ${at}`).rejects.toThrow('damaged');
+    await expect(directory.stage(fromPeerSnapshot(given([damaged]))), `byte ${at}`).rejects.toThrow('damaged');
+    await expect(directory.stage(fromPeerSnapshot(given([damaged.subarray(0, at)]))), `until ${at}`).rejects.toThrow(
+      'damaged',
+    );
   }
   await closeAll(directory);
 });
 
-test("damage on the sender's disk is found by the receiver", async () => {
+test("corruption on the sender's disk fails the snapshot", async () => {
   const directory = await openSmall({ disk: new MemoryDisk(), tables: new MemoryTables(), path: '/data' });
   const record = 'r0000000000000300000000';
   for (const [key, value] of [
@@ -83,13 +86,13 @@ test("damage on the sender's disk is found by the receiver", async () => {
     ['r00000000000003', new Uint8Array(20)],
   ] as const) {
     const tables = new MemoryTables();
-    const sender = await openSmall({ disk: new MemoryDisk(), tables, path: '/sender' });
+    const sender = await openSmall({ disk: new MemoryDisk(), tables, path: '/sender' }, () => undefined);
     fill(sender.backend, 2, 5, 4);
     await sender.backend.checkpoint();
     present(tables.at('/sender/member/db'), 'the table').tamper(key, value);
-    const { chunks } = await sender.backend.snapshot();
-    await expect(directory.stageSnapshot(chunks), key).rejects.toThrow(
-      value === undefined ? 'records are missing, or there are too many' : `"${key}" is not as it was written`,
+    const send = async () => directory.stage(fromPeerSnapshot(encodePeerSnapshot(await sender.backend.snapshot())));
+    await expect(send(), key).rejects.toThrow(
+      value === undefined ? 'it should hold 4 records, but there are 3' : `"${key}" is not as it was written`,
     );
     await closeAll(sender);
   }
@@ -105,9 +108,9 @@ test('snapshots are received although the remains of earlier ones cannot be remo
   };
   const directory = await openSmall({ disk: new MemoryDisk(), tables: busy, path: '/data' });
   for (let count = 0; count < SNAPSHOTS_STAGED_MAX; count++) {
-    await expect(directory.stageSnapshot(given([]))).rejects.toThrow('it ends too soon');
+    await expect(directory.stage(fromPeerSnapshot(given([])))).rejects.toThrow('it ends too soon');
   }
-  const staged = await directory.stageSnapshot(given(await snapshotOf(9, 5, 1)));
+  const staged = await directory.stage(fromPeerSnapshot(given(await snapshotOf(9, 5, 1))));
   await staged.backend.close();
   await closeAll(directory);
 });
@@ -135,7 +138,7 @@ test('a full disk is told of the store in use only', async () => {
   await expect(directory.backend.checkpoint()).rejects.toThrow('no room');
   expect(told).toEqual([true]);
 
-  const staged = await directory.stageSnapshot(given(await snapshotOf(9, 5, 1)));
+  const staged = await directory.stage(fromPeerSnapshot(given(await snapshotOf(9, 5, 1))));
   await staged.activate();
   expect(told).toEqual([true, false]);
   // The old store is still tried again.
@@ -150,7 +153,7 @@ test('a corrupt or missing name of the store in use is an error', async () => {
   const disk = new MemoryDisk();
   const tables = new MemoryTables();
   const directory = await openSmall({ disk, tables, path: '/data' });
-  const staged = await directory.stageSnapshot(given(await snapshotOf(9, 5, 1)));
+  const staged = await directory.stage(fromPeerSnapshot(given(await snapshotOf(9, 5, 1))));
   await staged.activate();
   await directory.wal.resetTo({ index: 5, term: 1, confState: new Uint8Array(0) });
   await closeAll(directory);
@@ -175,7 +178,7 @@ test('a store that is ahead of its log without a snapshot is rejected', async ()
   const disk = new MemoryDisk();
   const tables = new MemoryTables();
   const before = await openSmall({ disk, tables, path: '/data' });
-  const staged = await before.stageSnapshot(given(await snapshotOf(9, 5, 1)));
+  const staged = await before.stage(fromPeerSnapshot(given(await snapshotOf(9, 5, 1))));
   await staged.activate();
   await before.wal.append(entries(1, 3), hardState(1, 3));
   await closeAll(before);
@@ -198,7 +201,7 @@ test('a store is removed only after the name of the new one is durable', async (
     const disk = new KilledAmidSwitch();
     const tables = new MemoryTables();
     const before = await openSmall({ disk, tables, path: '/data' });
-    const staged = await before.stageSnapshot(given(await snapshotOf(9, 5, 1)));
+    const staged = await before.stage(fromPeerSnapshot(given(await snapshotOf(9, 5, 1))));
     disk.isArmed = true;
     await expect(staged.activate()).rejects.toThrow('killed');
     const restarted = disk.kill();
@@ -268,8 +271,9 @@ class Life {
   }
 
   async #stage(): Promise<StagedSnapshot> {
-    const index = this.newest + 1 + below(this.random, 10);
-    return present(this.directory, 'an open directory').stageSnapshot(given(await snapshotAt(index)));
+    // All entries in the log are committed, and Raft installs no snapshot below them.
+    const index = present(this.directory, 'an open directory').wal.lastIndex + 1 + below(this.random, 10);
+    return present(this.directory, 'an open directory').stage(fromPeerSnapshot(given(await snapshotAt(index))));
   }
 
   async crash(): Promise<void> {

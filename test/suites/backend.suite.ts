@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { type Bytes, equalBytes, SeededPrng } from '../../src/base/index.ts';
-import type { ScannedRecord } from '../../src/mvcc/index.ts';
 import type { BackendOptions, DurableBackend } from '../../src/storage/index.ts';
+import { RecordTotals, type TakeRecord } from '../../src/storage/index.ts';
 
 export interface BackendUnderTest {
   /** Opens the same store again; the one before must have been closed. */
@@ -22,9 +22,20 @@ export const MARK = { currentRevision: 7, compactRevision: 3, finishedCompactRev
 
 /** All records, as `main.sub value`, a tombstone with a cross. */
 export async function scanned(backend: DurableBackend): Promise<string[]> {
-  const all: ScannedRecord[] = [];
-  for await (const chunk of backend.scan()) all.push(...chunk);
-  return all.map(({ main, sub, tombstone, keyValue }) => `${main}.${sub}${tombstone ? ' †' : ''} ${text(keyValue)}`);
+  const all: string[] = [];
+  const totals = new RecordTotals();
+  const take: TakeRecord = (main, sub, tombstone, keyValue, from, to) => {
+    totals.add(main, sub);
+    all.push(`${main}.${sub}${tombstone ? ' †' : ''} ${text(keyValue.subarray(from, to))}`);
+  };
+  const snapshot = await backend.records();
+  try {
+    for await (const _ of snapshot.scanRecords(take));
+    snapshot.checkTotals(totals);
+  } finally {
+    snapshot.close();
+  }
+  return all;
 }
 
 export function backendSuite(name: string, make: () => Promise<BackendUnderTest>): void {

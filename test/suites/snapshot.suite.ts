@@ -5,6 +5,8 @@
 
 import { expect, test } from 'vitest';
 import { type Bytes, present } from '../../src/base/index.ts';
+import { encodePeerSnapshot, fromPeerSnapshot } from '../../src/snapshot/index.ts';
+import { STATE_CHUNK_BYTES_MAX } from '../../src/snapshot/peer/peer-writer.ts';
 import {
   type DataDirectory,
   type Disk,
@@ -14,7 +16,6 @@ import {
   SNAPSHOTS_STAGED_MAX,
   SnapshotCorruptError,
   SnapshotRejectedError,
-  STATE_CHUNK_BYTES_MAX,
   type StateSnapshot,
   type Tables,
 } from '../../src/storage/index.ts';
@@ -32,9 +33,9 @@ export interface TablesUnderTest {
 
 export const CONFIGURATION = 'configuration';
 
-export async function chunksOf(snapshot: Pick<StateSnapshot, 'chunks'>): Promise<Bytes[]> {
+export async function chunksOf(snapshot: StateSnapshot): Promise<Bytes[]> {
   const chunks: Bytes[] = [];
-  for await (const chunk of snapshot.chunks) chunks.push(new Uint8Array(chunk));
+  for await (const chunk of encodePeerSnapshot(snapshot)) chunks.push(new Uint8Array(chunk));
   return chunks;
 }
 
@@ -104,18 +105,21 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     fill(backend, 2, 3000, 77);
     const snapshot = await backend.snapshot();
     expect(snapshot.applied).toEqual({ index: 77, term: 1 });
-    for (let main = 2; main < 100; main++) backend.deleteRecord(main, 0);
+    expect(backend.isPinned).toBe(true);
+    backend.putItem('lease', 'later', bytes('later'));
     fill(backend, 3001, 4000, 78);
     await backend.checkpoint();
     const chunks = await chunksOf(snapshot);
     let records = 0;
-    for await (const some of snapshot.records()) records += some.length;
+    for await (const _ of snapshot.eachRecord(() => records++));
+    expect([...snapshot.items('lease')].flat()).toEqual([]);
     expect([records, snapshot.mark.currentRevision]).toEqual([2999, 3000]);
     expect(text(snapshot.getState(CONFIGURATION))).toBe('as of 77');
     snapshot.close();
     snapshot.close();
+    expect(backend.isPinned).toBe(false);
 
-    const staged = await directory.stageSnapshot(given(chunks));
+    const staged = await directory.stage(fromPeerSnapshot(given(chunks)));
     expect(staged.backend.applied).toEqual({ index: 77, term: 1 });
     expect(staged.backend.mark).toEqual({ ...MARK, currentRevision: 3000 });
     expect(text(staged.backend.getState(CONFIGURATION))).toBe('as of 77');
@@ -135,11 +139,12 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     directory.backend.putRecord(12, 0, false, bytes('value 12'));
     for (let turn = 0; turn < 5; turn++) await new Promise<void>((resolve) => setImmediate(resolve));
     expect(isOpen).toBe(false);
+    directory.backend.putStoreMark({ ...MARK, currentRevision: 12 });
     directory.backend.commit({ index: 7, term: 1 });
     const snapshot = await asked;
     directory.backend.putRecord(13, 0, false, bytes('later'));
     expect(snapshot.applied.index).toBe(7);
-    const staged = await directory.stageSnapshot(snapshot.chunks);
+    const staged = await directory.stage(fromPeerSnapshot(encodePeerSnapshot(snapshot)));
     expect(await scanned(staged.backend)).toEqual(filled(2, 12));
     await staged.discard();
     await closeAll(directory);
@@ -147,7 +152,7 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
 
   withTables('chunks are bounded, and any size of value passes; so does an empty state', async (under) => {
     const directory = await openSmall(under);
-    const empty = await directory.stageSnapshot((await directory.backend.snapshot()).chunks);
+    const empty = await directory.stage(fromPeerSnapshot(encodePeerSnapshot(await directory.backend.snapshot())));
     expect(empty.backend.applied).toEqual({ index: 0, term: 0 });
     expect(await scanned(empty.backend)).toEqual([]);
     await empty.discard();
@@ -157,6 +162,7 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
       directory.backend.putRecord(at + 2, at, false, new Uint8Array(size).fill(at));
     }
     directory.backend.putState('empty', new Uint8Array(0));
+    directory.backend.putStoreMark({ ...MARK, currentRevision: 50 });
     directory.backend.commit({ index: 1, term: 1 });
     const chunks = await chunksOf(await directory.backend.snapshot());
     expect(chunks.slice(0, -1).map(({ length }) => length)).toEqual(
@@ -164,7 +170,7 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     );
     // However they are cut on the way.
     const cut = chunks.flatMap((chunk) => [chunk.subarray(0, 1), chunk.subarray(1, 1), chunk.subarray(1)]);
-    const staged = await directory.stageSnapshot(given(cut));
+    const staged = await directory.stage(fromPeerSnapshot(given(cut)));
     for (const [at, size] of sizes.entries()) expect(staged.backend.getRecord(at + 2, at)).toHaveLength(size);
     expect(staged.backend.getState('empty')).toHaveLength(0);
     await staged.discard();
@@ -177,11 +183,11 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
       const chunks = await sent(under);
       const directory = await openSmall(under);
       fill(directory.backend, 2, 9, 0);
-      const discarded = await directory.stageSnapshot(given(chunks));
+      const discarded = await directory.stage(fromPeerSnapshot(given(chunks)));
       expect(await under.tables.list(`${under.path}/member`)).toContain('db-1');
       await discarded.discard();
       expect(await under.tables.list(`${under.path}/member`)).not.toContain('db-1');
-      const left = await directory.stageSnapshot(given(chunks));
+      const left = await directory.stage(fromPeerSnapshot(given(chunks)));
       await directory.removeReplaced();
       expect(await scanned(left.backend)).toEqual(filled(2, 50));
       await left.backend.close();
@@ -200,7 +206,7 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     const directory = await openSmall(under);
     await directory.wal.append(entries(1, 60), hardState(3, 9));
     fill(directory.backend, 2, 9, 9);
-    const staged = await directory.stageSnapshot(given(chunks));
+    const staged = await directory.stage(fromPeerSnapshot(given(chunks)));
     await staged.activate();
     // The one that was replaced can still be read.
     expect(text(directory.backend.getRecord(8, 0))).toBe('value 8');
@@ -240,7 +246,7 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
       const directory = await openSmall(under);
       let { backend } = directory;
       for (const expected of ['db-1', 'db-2', 'db-3']) {
-        const staged = await directory.stageSnapshot(given(chunks));
+        const staged = await directory.stage(fromPeerSnapshot(given(chunks)));
         await staged.activate();
         await backend.close();
         await directory.removeReplaced();
@@ -259,7 +265,7 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     const whole = present((await sent(under))[0], 'a chunk');
     const directory = await openSmall(under);
     const refused = async (chunks: AsyncIterable<Bytes>): Promise<void> => {
-      await expect(directory.stageSnapshot(chunks)).rejects.toThrow(SnapshotCorruptError);
+      await expect(directory.stage(fromPeerSnapshot(chunks))).rejects.toThrow(SnapshotCorruptError);
     };
     for (let part = 0; part < 12; part++) {
       const damaged = whole.slice();
@@ -270,13 +276,13 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     }
     await refused(given([whole, Uint8Array.of(1)]));
     // A file is padded to whole pages.
-    await (await directory.stageSnapshot(given([whole, Uint8Array.of(0)]))).discard();
+    await (await directory.stage(fromPeerSnapshot(given([whole, Uint8Array.of(0)])))).discard();
     await refused(given([]));
     const broken = async function* (): AsyncIterable<Bytes> {
       yield* given([whole.subarray(0, 100)]);
       throw new Error('the sender is gone');
     };
-    await expect(directory.stageSnapshot(broken())).rejects.toThrow('the sender is gone');
+    await expect(directory.stage(fromPeerSnapshot(broken()))).rejects.toThrow('the sender is gone');
     expect((await under.tables.list(`${under.path}/member`)).filter((each) => each.startsWith('db'))).toEqual(['db']);
     await closeAll(directory);
   });
@@ -292,11 +298,11 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     await expect(directory.backend.snapshot()).rejects.toThrow(SnapshotRejectedError);
 
     const staged = await Promise.all(
-      Array.from({ length: SNAPSHOTS_STAGED_MAX }, () => directory.stageSnapshot(given(chunks))),
+      Array.from({ length: SNAPSHOTS_STAGED_MAX }, () => directory.stage(fromPeerSnapshot(given(chunks)))),
     );
-    await expect(directory.stageSnapshot(given(chunks))).rejects.toThrow(SnapshotRejectedError);
+    await expect(directory.stage(fromPeerSnapshot(given(chunks)))).rejects.toThrow(SnapshotRejectedError);
     await staged.pop()?.discard();
-    staged.push(await directory.stageSnapshot(given(chunks)));
+    staged.push(await directory.stage(fromPeerSnapshot(given(chunks))));
     for (const each of staged) await each.discard();
     await closeAll(directory);
   });
@@ -304,10 +310,11 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
   withTables('one that is closed, or whose store is, ends with an error and not as if it were whole', async (under) => {
     const directory = await openSmall(under);
     for (let main = 2; main < 50; main++) directory.backend.putRecord(main, 0, false, new Uint8Array(100_000));
+    directory.backend.putStoreMark({ ...MARK, currentRevision: 50 });
     directory.backend.commit({ index: 1, term: 1 });
     const read = async (snapshot: StateSnapshot, close: () => unknown): Promise<void> => {
       let chunks = 0;
-      for await (const _ of snapshot.chunks) if (++chunks === 2) await close();
+      for await (const _ of encodePeerSnapshot(snapshot)) if (++chunks === 2) await close();
     };
     const closed = await directory.backend.snapshot();
     await expect(read(closed, () => closed.close())).rejects.toThrow('closed');

@@ -15,8 +15,8 @@ import {
   type Proposal,
   type Reads,
   ResponseBudget,
-  type SavedSnapshot,
 } from '../../src/node/index.ts';
+import type { SavedSnapshot } from '../../src/snapshot/index.ts';
 import { keysInOrder } from './lease-book.ts';
 import { MemoryState } from './memory-state.ts';
 import { viewOf } from './read-results.ts';

@@ -253,11 +253,6 @@ class MemoryPeers implements PeerTransport {
     this.receiver.reportDown?.(peer, isDown);
   }
 
-  /** Its members have none. */
-  takesFiles(): boolean {
-    return false;
-  }
-
   send(messages: readonly Message[]): void {
     if (this.#closed) return;
     for (const message of messages) {

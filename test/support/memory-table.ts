@@ -1,7 +1,14 @@
 /** LevelDB's twin in memory. A crash takes any number of the newest batches that were not flushed. */
 
 import { type Bytes, below, type Prng } from '../../src/base/index.ts';
-import type { OrderedTable, Row, TableBatch, TableView } from '../../src/storage/backend/ordered-table.ts';
+import {
+  type OrderedTable,
+  type Row,
+  scanInChunks,
+  type TableBatch,
+  type TableView,
+} from '../../src/storage/backend/ordered-table.ts';
+import { TableLock } from '../../src/storage/backend/table-lock.ts';
 
 const CHUNK_ROWS = 100;
 
@@ -23,7 +30,9 @@ export class MemoryTable implements OrderedTable {
   #writeFailure: Error | undefined;
   /** The first failure since the table was opened. */
   #failure: Error | undefined;
-  readonly #views = new Set<TableView>();
+  readonly #lock = new TableLock();
+  /** The keys in order; undefined after a change. */
+  #sorted: readonly string[] | undefined;
   #gate: Promise<void> | undefined;
   #isClosed = false;
 
@@ -62,11 +71,13 @@ export class MemoryTable implements OrderedTable {
   }
 
   keys(): readonly string[] {
-    return [...this.#rows.keys()].sort();
+    this.#sorted ??= [...this.#rows.keys()].sort();
+    return this.#sorted;
   }
 
   /** Puts damage behind the backend's back. */
   tamper(key: string, value: Bytes | undefined): void {
+    this.#sorted = undefined;
     apply(this.#rows, [[key, value]]);
     apply(this.#durable, [[key, value]]);
   }
@@ -90,43 +101,38 @@ export class MemoryTable implements OrderedTable {
       delete: (key) => void writes.push([key, undefined]),
       write: async () => {
         await (this.#gate ?? Promise.resolve());
-        this.#checkWritable();
-        apply(this.#rows, writes);
-        this.#unflushed.push(writes);
+        await this.#lock.write(async () => {
+          this.#checkWritable();
+          this.#sorted = undefined;
+          apply(this.#rows, writes);
+          this.#unflushed.push(writes);
+        });
       },
     };
   }
 
   scan(from: string, to: string): AsyncIterable<readonly Row[]> {
-    return this.view().scan(from, to);
+    return scanInChunks(from, async (next) => {
+      const release = await this.#lock.read();
+      release();
+      return this.#chunk(next, to);
+    });
   }
 
-  view(): TableView {
-    const now = new Map(this.#rows);
-    let isOpen = true;
-    const check = (): void => {
-      if (!isOpen) throw new Error('the view is closed');
+  async view(): Promise<TableView> {
+    return {
+      path: this.path,
+      close: await this.#lock.read(),
+      get: (key) => this.get(key),
+      scan: (from, to) => scanInChunks(from, async (next) => this.#chunk(next, to)),
     };
-    const view: TableView = {
-      get: (key) => {
-        check();
-        return now.get(key)?.slice();
-      },
-      scan: async function* (from, to) {
-        const rows = [...now].filter(([key]) => key >= from && key < to).sort(([a], [b]) => (a < b ? -1 : 1));
-        for (let at = 0; at < rows.length; at += CHUNK_ROWS) {
-          check();
-          yield rows.slice(at, at + CHUNK_ROWS);
-        }
-      },
-      close: async () => {
-        isOpen = false;
-        this.#views.delete(view);
-        await Promise.resolve();
-      },
-    };
-    this.#views.add(view);
-    return view;
+  }
+
+  #chunk(from: string, to: string): readonly Row[] {
+    const keys = this.keys();
+    const first = keys.findIndex((key) => key >= from);
+    const chunk = first < 0 ? [] : keys.slice(first, first + CHUNK_ROWS).filter((key) => key < to);
+    return chunk.map((key) => [key, this.#rows.get(key) as Bytes]);
   }
 
   async flush(): Promise<void> {
@@ -141,7 +147,7 @@ export class MemoryTable implements OrderedTable {
   }
 
   async reopen(): Promise<void> {
-    for (const view of this.#views) await view.close();
+    await Promise.resolve();
     if (this.#writeFailure !== undefined) throw this.#writeFailure;
     this.#failure = undefined;
   }

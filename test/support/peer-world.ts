@@ -11,7 +11,6 @@ import {
   type OutgoingSnapshot,
   PEER_REQUEST_BYTES_MAX,
   type PeerAddress,
-  type PeerGreeting,
   type PeerObserver,
   type PeerReceiver,
   type PeerTransport,
@@ -166,14 +165,13 @@ export interface GrpcMemberOptions {
   readonly observer?: Partial<PeerObserver>;
   readonly openChannel?: OpenChannel;
   readonly hasEmptyLog?: () => boolean;
-  readonly storeFormat?: number;
   readonly excluded?: (why: Exclusion) => void;
   readonly reportDown?: (peer: MemberId, isDown: boolean) => void;
   /** The server's TLS. */
   readonly tls?: TlsPolicy;
   readonly onRejected?: OnRejected;
   /** Hears who speaks to the server. */
-  readonly heardFrom?: (peer: PeerGreeting) => void;
+  readonly heardFrom?: (peer: PeerAddress) => void;
   /** The server's implementation. */
   readonly wire?: WireKind;
 }
@@ -267,7 +265,6 @@ export class GrpcWorld implements PeerWorld {
       observer: { ...UNOBSERVED, ...options.observer },
       openChannel: options.openChannel ?? channelOpener(this.clock),
       hasEmptyLog: options.hasEmptyLog ?? (() => false),
-      storeFormat: options.storeFormat ?? 0,
       excluded: options.excluded ?? (() => undefined),
       reportDown: options.reportDown ?? (() => undefined),
     });

@@ -7,6 +7,7 @@ import { SILENT_LOGGER } from '../../src/base/index.ts';
 import { type RestoreRequest, restoreFile } from '../../src/cli/snapshot/snapshot-restore.ts';
 import { decodeKeyValue, type Store } from '../../src/mvcc/index.ts';
 import { AppliedState } from '../../src/node/apply/applied-state.ts';
+import { StoreHash } from '../../src/node/maintenance/store-hash.ts';
 import { LevelDatabases, NodeDisk, openDataDirectory } from '../../src/storage/index.ts';
 import { rangeOperation } from './range-operation.ts';
 import { SimulatedClock } from './simulated-clock.ts';
@@ -56,9 +57,8 @@ export function keysAt(store: Store, revision = 0): string[] {
   });
 }
 
-/** The hash that `etcdctl endpoint hashkv --rev` prints. */
-export function hashKvAt(store: Store, revision: number): number {
-  const reading = store.hashKv(revision);
-  while (!reading.step(1000)) continue;
-  return reading.result().hash;
+/** The hashes that `etcdctl endpoint hashkv --rev` prints. */
+export function hashesAt(state: AppliedState, ...revisions: readonly number[]): Promise<number[]> {
+  const hash = new StoreHash(new SimulatedClock(), state, new AbortController().signal);
+  return Promise.all(revisions.map(async (revision) => (await hash.at(revision)).hash));
 }

@@ -7,7 +7,7 @@
  *     replica
  *     rpc       client (no server code)          console (nothing: it runs in browsers and knows the protocol only)
  *     node
- *     peer
+ *     peer  snapshot
  *     storage  wire  ops
  *     machine  codec  tls
  *     raft  mvcc  watch  lease  auth         watch -> mvcc is the one import on a level
@@ -27,7 +27,7 @@ const LEVELS: readonly (readonly string[])[] = [
   ['raft', 'mvcc', 'watch', 'lease', 'auth'],
   ['machine', 'codec', 'tls'],
   ['storage', 'wire', 'ops'],
-  ['peer'],
+  ['peer', 'snapshot'],
   ['node'],
   ['rpc', 'client', 'console'],
   ['replica'],
@@ -142,10 +142,8 @@ export const layers: Rule = (source) => {
   return violations;
 };
 
-const GENERATED = ['src/gen/etcd.js', 'src/gen/blocks.js'];
-
 function problemOfDoor(path: string, folder: string): string | undefined {
-  const door = folder === 'gen' ? (GENERATED.find((file) => file === path) ?? GENERATED[0]) : `src/${folder}/index.ts`;
+  const door = folder === 'gen' ? 'src/gen/etcd.js' : `src/${folder}/index.ts`;
   return path === door ? undefined : `${path} is not the door of ${folder}: import ${door}`;
 }
 

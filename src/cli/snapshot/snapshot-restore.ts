@@ -9,10 +9,11 @@ import type { Logger } from '../../base/index.ts';
 import { RealClock } from '../../clock/index.ts';
 import type { Note } from '../../config/index.ts';
 import { bootstrapProblem, parse, type ServerConfig } from '../../config/index.ts';
-import { EtcdImport, restoreSnapshot } from '../../node/index.ts';
+import { restoreSnapshot } from '../../node/index.ts';
 import { describedCluster } from '../../server/index.ts';
+import { EtcdImport, fromPeerSnapshot, type SnapshotFile, withSnapshotFile } from '../../snapshot/index.ts';
 import { errorCode, LevelDatabases, NodeDisk, openDataDirectory } from '../../storage/index.ts';
-import { type SnapshotFile, withSnapshotFile } from './snapshot-file.ts';
+import { replicaCopy } from './replica-copy.ts';
 
 /** The log of the new member has nothing in it, and begins anew when the member starts. */
 const LOG_BYTES: number = 1024 * 1024;
@@ -34,7 +35,7 @@ export async function restoreFile({ file, server, bump, checksHash, logger }: Re
   if (problem !== undefined) throw new Error(problem);
   const { dataDirectory } = config;
   await emptyPlaces(config);
-  await withSnapshotFile(file, async (snapshot) => {
+  await withSnapshotFile(file, replicaCopy, async (snapshot) => {
     // Again, because a member may have started there while the file was unpacked.
     const places = await emptyPlaces(config);
     await reserve(dataDirectory);
@@ -70,7 +71,7 @@ async function restoreInto(
   logger: Logger,
 ): Promise<number> {
   const { identity, firstMembers } = describedCluster(config);
-  const imported = snapshot.format === 'etcd' ? new EtcdImport(snapshot.database(), snapshot.fd) : undefined;
+  const imported = snapshot.format === 'etcd' ? new EtcdImport(snapshot.database()) : undefined;
   const clock = new RealClock();
   const directory = await openDataDirectory({
     disk: new NodeDisk(),
@@ -85,8 +86,7 @@ async function restoreInto(
   });
   const { revision } = await restoreSnapshot({
     directory,
-    stage: () =>
-      imported === undefined ? directory.stageSnapshot(snapshot.chunks()) : directory.stageImport(imported),
+    fill: imported === undefined ? fromPeerSnapshot(snapshot.chunks()) : (sink) => imported.writeTo(sink),
     checked,
     members: firstMembers,
     bump,

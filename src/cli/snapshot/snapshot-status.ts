@@ -1,15 +1,14 @@
 /** Prints figures of a saved snapshot, in the formats of `etcdutl snapshot status`. */
 
 import { SERVER_VERSION } from '../../base/index.ts';
-import { summarizeEtcd } from '../../codec/index.ts';
-import { summarize } from '../../storage/index.ts';
-import { type SnapshotFile, withSnapshotFile } from './snapshot-file.ts';
+import { type SnapshotFile, summarizeEtcd, summarizePeerSnapshot, withSnapshotFile } from '../../snapshot/index.ts';
+import { replicaCopy } from './replica-copy.ts';
 
 type StatusFormat = 'simple' | 'table' | 'json' | 'fields';
 
 /** Rejects if the file cannot be read, is corrupt, or has changed since it was saved. */
 export async function snapshotStatus(path: string, format: StatusFormat): Promise<string> {
-  return withSnapshotFile(path, async (file) => {
+  return withSnapshotFile(path, replicaCopy, async (file) => {
     // etcd's own database has no hash.
     if (file.hasHash) await file.checkHash();
     return told(await statusOf(file), format);
@@ -29,7 +28,7 @@ async function statusOf(file: SnapshotFile): Promise<Status> {
     const { revision, keys, crc, version } = summarizeEtcd(file.database());
     return { hash: crc, revision, totalKey: keys, totalSize: file.bytes, version };
   }
-  const { revision, records, crc } = await summarize(file.chunks());
+  const { revision, records, crc } = await summarizePeerSnapshot(file.chunks());
   return { hash: crc, revision, totalKey: records, totalSize: file.bytes, version: SERVER_VERSION };
 }
 

@@ -3,10 +3,12 @@
  * replica's upstream. This object stays, so the watchers that hold it see the new state from then on.
  */
 
-import type { Bytes, Clock } from '../../base/index.ts';
+import type { Bytes } from '../../base/index.ts';
 import type { Event, History, PinnedRevision, Store } from '../../mvcc/index.ts';
-import type { DurableBackend, TakeRecord } from '../../storage/index.ts';
-import { Slices } from '../turn.ts';
+import { Slices } from '../../scheduler/index.ts';
+import { type DurableBackend, RecordTotals, type TakeRecord } from '../../storage/index.ts';
+import { readRecords } from '../maintenance/long-read.ts';
+import { type RepairOptions, repairRecords } from '../maintenance/record-repair.ts';
 
 export interface StoreParts {
   readonly backend: DurableBackend;
@@ -64,11 +66,29 @@ export class ReplaceableStore<P extends StoreParts = StoreParts> implements Hist
   }
 }
 
-/** Builds the index of an empty store from all records. Rejects with StoreCorruptError or BackendCorruptError. */
-export async function restoreAll({ store, backend }: StoreParts, clock: Clock): Promise<void> {
-  const slices = new Slices(clock);
-  const take: TakeRecord = (main, sub, tombstone, bytes, from, to) =>
+/**
+ * Builds the index from all records, and checks each. `create` makes an empty store. It is called again if records had
+ * to be repaired. Rejects with StoreCorruptError or BackendCorruptError.
+ */
+export async function restoreAll<P extends StoreParts>(
+  create: () => P | Promise<P>,
+  options: RepairOptions,
+): Promise<P> {
+  const parts = await create();
+  const { backend, store } = parts;
+  const slices = new Slices(options.clock);
+  const totals = new RecordTotals();
+  const take: TakeRecord = (main, sub, tombstone, bytes, from, to) => {
     store.restore(main, sub, tombstone, bytes, from, to);
-  for await (const _ of backend.eachRecord(take)) await slices.next();
+    totals.add(main, sub);
+  };
+  const snapshot = await backend.records();
+  try {
+    for await (const _ of readRecords(snapshot, {}, take)) await slices.next();
+    if (await repairRecords(parts, snapshot, totals, options)) return await restoreAll(create, options);
+  } finally {
+    snapshot.close();
+  }
   store.restoreDone(backend.mark);
+  return parts;
 }

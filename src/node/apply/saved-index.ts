@@ -3,13 +3,12 @@
  * all records takes. It is saved when much has changed since the last save:
  *
  *     after a checkpoint     a little at a time, while the member serves
- *     before a snapshot      if the store is sent as files, because the receiver starts with its index
  *     when the member stops
  *
  * A compaction adds the deletes that it removes, because the records no longer show them. If it cannot, it empties
  * the store's note of the index in the same batch. Otherwise a start could bring the deleted keys back.
  *
- * A start, or the receiver of a snapshot, reads the saved index and the records that came after it. The result must
+ * A start reads the saved index and the records that came after it. The result must
  * have the totals that are in every batch of the store. If the index is missing, corrupt, or of another store, it is
  * built from all records. With a saved index, the other records are checked while the member serves (record-check.ts).
  * If one is corrupt, the saved index is removed, so that the next start finds the damage, too, and says what to do.
@@ -17,17 +16,18 @@
 
 import { type Bytes, bytesOf, type Clock, EMPTY_BYTES, keyOf, type Logger } from '../../base/index.ts';
 import type { Store } from '../../mvcc/index.ts';
+import { Slices } from '../../scheduler/index.ts';
 import {
   type DataDirectory,
   type IndexFile,
-  type PackedState,
   RecordTotals,
   type StagedSnapshot,
   type TakeRecord,
 } from '../../storage/index.ts';
+import { readRecords } from '../maintenance/long-read.ts';
 import { RecordCheck } from '../maintenance/record-check.ts';
-import { Slices } from '../turn.ts';
 import { AppliedState } from './applied-state.ts';
+import type { StoreParts } from './replaceable-store.ts';
 
 /** The name of the note in the store that has the last CRC of its saved index. */
 const NOTE = 'index';
@@ -41,14 +41,11 @@ const CHANGED_MIN = 10_000;
 const CHANGED_PART = 1 / 8;
 /** When the member stops: the next start would take longer to read this part of the records than saving takes. */
 const CHANGED_PART_AT_STOP = 1 / 50;
-/** Before a snapshot is sent: its receiver waits for both. */
-const CHANGED_MIN_TO_SEND = 2000;
-const CHANGED_PART_TO_SEND = 1 / 16;
 /** The next save after a checkpoint comes no sooner than after this many times as long as the last one took. */
 const REST_FACTOR = 5;
 
 export interface SavedIndexOptions {
-  readonly directory: Pick<DataDirectory, 'backend' | 'indexFile' | 'pack'>;
+  readonly directory: Pick<DataDirectory, 'backend' | 'indexFile'>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -59,7 +56,6 @@ class StoppedError extends Error {}
 export class SavedIndex {
   readonly #options: SavedIndexOptions;
   #indexFile: IndexFile;
-  #isTaken = false;
   #isStopped = false;
   /** The store that the saved index is of, and how many of its records had come or gone then. */
   #savedOf: Store | undefined;
@@ -68,8 +64,8 @@ export class SavedIndex {
   /** Deletions that were compacted since the save under way began. */
   #deletions: Bytes[] = [];
   #restsUntil = 0;
-  /** Somebody waits for the save under way. */
-  #isAwaited = false;
+  /** The store, if `load` has not read all of its records. */
+  #unchecked: StoreParts | undefined;
   #check: RecordCheck | undefined;
 
   constructor(options: SavedIndexOptions) {
@@ -79,7 +75,7 @@ export class SavedIndex {
 
   /** Whether `load` could use what an earlier process had saved. */
   get isTaken(): boolean {
-    return this.#isTaken;
+    return this.#unchecked !== undefined;
   }
 
   /** The state of the store. Rejects with StoreCorruptError, BackendCorruptError. */
@@ -89,54 +85,39 @@ export class SavedIndex {
     const lastCrc = decodeCrc(backend.getNote(NOTE));
     if (lastCrc !== undefined) {
       try {
-        return await AppliedState.load(backend, clock, (store) => this.#restore(store, lastCrc));
+        return await AppliedState.loadWith(backend, (store) => this.#restore(store, lastCrc));
       } catch (error) {
         logger.warn('the saved index cannot be used: building it from the records', { error });
       }
     }
-    return await AppliedState.load(backend, clock);
+    return await AppliedState.load(backend, clock, logger);
   }
 
-  /** Checks the records that `load` has not read. `damaged` is called with the first that is not as it was written. */
-  check(damaged: (error: Error) => void): void {
-    const { clock, directory, logger } = this.#options;
-    this.#check = new RecordCheck({ clock, logger, damaged });
-    this.#check.begin(this.#isTaken ? directory.backend : undefined);
+  /**
+   * Checks the records that `load` has not read. `onCorrupt` is called with the first that is not as it was written.
+   */
+  check(onCorrupt: (error: Error) => void): void {
+    const { clock, logger } = this.#options;
+    this.#check = new RecordCheck({ clock, logger, onCorrupt });
+    this.#check.begin(this.#unchecked);
   }
 
   /** The saved index of a store that is to replace this one. */
   beside({ backend, indexFile }: StagedSnapshot): SavedIndex {
-    const { directory } = this.#options;
-    return new SavedIndex({ ...this.#options, directory: { ...directory, backend, indexFile } });
+    return new SavedIndex({ ...this.#options, directory: { backend, indexFile } });
   }
 
   /** The other's store has replaced this one. */
   replaced(other: SavedIndex): void {
     const old = this.#indexFile;
     this.#indexFile = other.#indexFile;
-    this.#savedOf = other.#savedOf;
-    this.#savedAt = other.#savedAt;
-    this.#check?.begin(other.#isTaken ? other.#options.directory.backend : undefined);
+    this.#savedOf = undefined;
+    this.#unchecked = undefined;
+    this.#check?.begin(undefined);
     // A save of the old store notices that, and ends.
-    void Promise.allSettled([this.#saving]).then(() => old.remove().catch(() => undefined));
-  }
-
-  /**
-   * The state as files, with the index. Undefined if the store has no files. Rejects like DurableBackend.files, or if
-   * the files cannot be read.
-   */
-  async pack(state: AppliedState): Promise<PackedState | undefined> {
-    this.#isAwaited = true;
-    try {
-      // Another snapshot may begin a save while this one waits.
-      while (this.#saving !== undefined) await this.#saving;
-      if (!this.#isStopped && this.#hasChanged(state, CHANGED_MIN_TO_SEND, CHANGED_PART_TO_SEND)) {
-        await this.#begin(state);
-      }
-    } finally {
-      this.#isAwaited = false;
-    }
-    return this.#options.directory.pack(state.backend, this.#indexFile);
+    void Promise.allSettled([this.#saving]).then(() =>
+      old.remove().catch(this.#warn('could not remove the old index')),
+    );
   }
 
   /**
@@ -144,7 +125,7 @@ export class SavedIndex {
    * from the saved index. Never rejects.
    */
   async sync(): Promise<void> {
-    await this.#indexFile.sync().catch(() => undefined);
+    await this.#indexFile.sync().catch(this.#warn('could not sync the saved index of the store'));
   }
 
   /** The store was made durable: a good time to begin a save, if it is worth it. */
@@ -175,7 +156,12 @@ export class SavedIndex {
     const indexFile = this.#indexFile;
     const isCorrupt = this.#check?.hasFoundCorruption === true;
     if (!isCorrupt && this.#hasChanged(state, 0, CHANGED_PART_AT_STOP)) await this.#save(state);
-    await (isCorrupt ? indexFile.remove() : indexFile.close()).catch(() => undefined);
+    await (isCorrupt ? indexFile.remove() : indexFile.close()).catch(this.#warn('could not close the saved index'));
+  }
+
+  /** Logs an error that costs only time: a start checks the saved index, and builds it again if it is wrong. */
+  #warn(message: string): (error: unknown) => void {
+    return (error) => this.#options.logger.warn(message, { error });
   }
 
   #hasChanged({ backend, store }: AppliedState, min: number, part: number): boolean {
@@ -207,8 +193,8 @@ export class SavedIndex {
       this.#savedAt = changes;
       for (const deletions of this.#deletions) crc = this.#add(store, deletions);
       backend.putNote(NOTE, encodeCrc(crc));
-      // The earlier index is gone. After a power failure the store must know of this one. A failure shows elsewhere.
-      if (!this.#isStopped) await backend.checkpoint().catch(() => undefined);
+      // The earlier index is gone. After a power failure the store must know of this one.
+      if (!this.#isStopped) await backend.checkpoint();
     } catch (error) {
       if (!(error instanceof StoppedError)) logger.warn('could not save the index of the store', { error });
     } finally {
@@ -237,7 +223,7 @@ export class SavedIndex {
     const quick = new Slices(clock);
     for (const block of store.saveIndex()) {
       yield block;
-      await (isStopping || this.#isAwaited ? quick : slices).next();
+      await (isStopping ? quick : slices).next();
       if (this.#isStopped !== isStopping || state.store !== store) throw new StoppedError();
     }
   }
@@ -259,7 +245,14 @@ export class SavedIndex {
       totals.add(main, sub);
     };
     const newer = backend.totals.count - totals.count;
-    for await (const _ of backend.eachRecord(take, saved.through + 1, newer)) await slices.next();
+    const snapshot = await backend.records();
+    try {
+      for await (const _ of readRecords(snapshot, { from: saved.through + 1 }, take, { records: newer })) {
+        await slices.next();
+      }
+    } finally {
+      snapshot.close();
+    }
     while (!saved.compact(KEYS_PER_STEP, (main, sub) => totals.remove(main, sub))) await slices.next();
     store.restoreDone(backend.mark);
     const { compactRevision, finishedCompactRevision } = backend.mark;
@@ -268,7 +261,7 @@ export class SavedIndex {
     const isWhole = compactRevision === finishedCompactRevision ? totals.equals(backend.totals) : totals.count >= count;
     if (!isWhole) throw new Error(`it comes to ${totals.count} records, not ${count}`);
     if (saved.through === 0) return;
-    this.#isTaken = true;
+    this.#unchecked = { backend, store };
     this.#savedOf = store;
     this.#savedAt = changes - totals.changes;
   }

@@ -12,9 +12,8 @@ import type { OutgoingSnapshot } from '../../peer/index.ts';
 import type { Entry, MemberId, Position, SnapshotMark, SoftState } from '../../raft/index.ts';
 
 /** A snapshot of the state after an entry. */
-export interface TakenSnapshot {
+export interface TakenSnapshot extends OutgoingSnapshot {
   readonly position: Position;
-  readonly snapshot: OutgoingSnapshot;
 }
 
 export interface LogOwner {
@@ -22,11 +21,8 @@ export interface LogOwner {
   committed(entries: readonly Entry[]): void;
   /** These entries are in the log and on their way to the disk. Some may still be replaced. */
   logged(entries: readonly Entry[]): void;
-  /**
-   * The whole state after some applied entry, for a member that needs entries that the log has dropped. `asFiles`: it
-   * takes the store's files.
-   */
-  takeSnapshot(asFiles: boolean): Promise<TakenSnapshot>;
+  /** The whole state after some applied entry, for a member that needs entries that the log has dropped. */
+  takeSnapshot(): Promise<TakenSnapshot>;
   /** Raft has accepted a snapshot: install it, durably. */
   installSnapshot(mark: SnapshotMark): Promise<void>;
   snapshotNotSent(to: MemberId, error: Error): void;

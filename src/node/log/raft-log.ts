@@ -430,7 +430,8 @@ export class RaftLog implements ReplicatedLog {
     let arrived = false;
     let taken: number | undefined;
     try {
-      const { position, snapshot } = await owner.takeSnapshot(transport.takesFiles(message.to));
+      const snapshot = await owner.takeSnapshot();
+      const { position } = snapshot;
       if (this.#raft.termAt(position.index) === undefined) {
         snapshot.close();
         throw new Error(`the log has dropped entry ${position.index} while its snapshot was taken`);

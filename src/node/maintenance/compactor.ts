@@ -6,10 +6,12 @@
 
 import type { Clock, Failpoints } from '../../base/index.ts';
 import type { CompactionJob } from '../../mvcc/index.ts';
-import { pause, Slices } from '../turn.ts';
+import { pause, Slices } from '../../scheduler/index.ts';
 
 /** Keys looked at between two looks at the clock. */
 const STEP_KEYS = 128;
+/** The shortest pause while a snapshot or a read keeps a job waiting. */
+const BLOCKED_PAUSE_MS = 10;
 
 export interface CompactorOptions {
   readonly clock: Clock;
@@ -70,6 +72,10 @@ export class Compactor {
       for (let done = false, left = batchKeysMax; !done; ) {
         if (this.#stopped) return await new Promise<void>(() => undefined);
         if (generation !== this.#generation) return;
+        if (job.blocked) {
+          await pause(clock, Math.max(pauseMs, BLOCKED_PAUSE_MS));
+          continue;
+        }
         const stepped = clock.now();
         failpoints?.hit('compactAfterAcquiredBatchTxLock');
         const keysMax = Math.min(left, STEP_KEYS);

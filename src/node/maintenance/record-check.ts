@@ -1,37 +1,34 @@
 /**
- * Reads and checks every record of a store, a little at a time, while the member serves. A start without a saved index
- * does that before; a start with one has read only the newest records.
+ * Reads and checks every record of a store while the member serves. A start without a saved index does that before it
+ * serves; a start with one has read only the newest records.
  */
 
 import type { Clock, Logger, Timer } from '../../base/index.ts';
-import {
-  BackendCorruptError,
-  type DurableBackend,
-  FILES_RECORDS_MIN,
-  openStateFiles,
-  type StateSnapshot,
-} from '../../storage/index.ts';
-import { Slices } from '../turn.ts';
+import { pause } from '../../scheduler/index.ts';
+import { BackendCorruptError } from '../../storage/index.ts';
+import type { StoreParts } from '../apply/replaceable-store.ts';
+import { longRead } from './long-read.ts';
+import type { Totals } from './read-jobs.ts';
+import { repairRecords } from './record-repair.ts';
 
-/** A start needs the processor itself for this long. */
-const BEGINS_AFTER_MS = 2000;
-/** For each millisecond of checking, this many pass without. */
-const PAUSE_FACTOR = 9;
-
-/** What the check needs of a store. */
-export type CheckedBackend = Pick<DurableBackend, 'files' | 'snapshot' | 'totals'>;
+/** A start needs the CPU itself for this long. */
+export const CHECK_BEGINS_AFTER_MS = 2000;
+/**
+ * The pause after each chunk, which leaves the CPU to clients. There is none while a compaction waits for the check.
+ */
+const PAUSE_MS = 20;
 
 export interface RecordCheckOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called with the first record that is missing or not as it was written. */
-  readonly damaged: (error: Error) => void;
+  readonly onCorrupt: (error: Error) => void;
 }
 
 export class RecordCheck {
   readonly #options: RecordCheckOptions;
   /** The store that is checked, or will be. */
-  #backend: CheckedBackend | undefined;
+  #parts: StoreParts | undefined;
   #timer: Timer | undefined;
   #hasFoundCorruption = false;
 
@@ -44,63 +41,47 @@ export class RecordCheck {
   }
 
   /** Checks this store from now on, and no other. Undefined: its records have all been checked. */
-  begin(backend: CheckedBackend | undefined): void {
+  begin(parts: StoreParts | undefined): void {
     this.stop();
     this.#hasFoundCorruption = false;
-    if (backend === undefined) return;
-    this.#backend = backend;
-    this.#timer = this.#options.clock.after(BEGINS_AFTER_MS, () => void this.#run(backend));
+    if (parts === undefined) return;
+    this.#parts = parts;
+    this.#timer = this.#options.clock.after(CHECK_BEGINS_AFTER_MS, () => void this.#run(parts));
   }
 
   stop(): void {
-    this.#backend = undefined;
+    this.#parts = undefined;
     this.#timer?.cancel();
   }
 
-  /** Never rejects. Other errors while reading were reported by the backend. */
-  async #run(backend: CheckedBackend): Promise<void> {
-    const { clock, logger, damaged } = this.#options;
+  /** Never rejects. */
+  async #run(parts: StoreParts): Promise<void> {
+    const { logger, onCorrupt } = this.#options;
     try {
-      const slices = new Slices(clock, PAUSE_FACTOR);
-      if (await this.#areFilesWhole(backend, slices)) return;
-      const snapshot = await backend.snapshot(true);
-      try {
-        for await (const _ of snapshot.records()) {
-          await slices.next();
-          if (this.#backend !== backend) return;
-        }
-      } finally {
-        snapshot.close();
-      }
+      await this.#check(parts);
     } catch (error) {
-      if (this.#backend !== backend) return;
+      // The store was closed or replaced, which has ended the read.
+      if (this.#parts !== parts) return;
       this.#hasFoundCorruption = error instanceof BackendCorruptError;
-      if (this.#hasFoundCorruption) damaged(error as Error);
+      if (error instanceof BackendCorruptError) onCorrupt(error);
       else logger.warn('could not check the records of the store', { error });
     }
   }
 
-  /**
-   * Whether all records are found as they were written in a copy of LevelDB's files, which takes a tenth of the time.
-   * If not, they must be read through LevelDB: there may be no such copy, and an error would name it.
-   */
-  async #areFilesWhole(backend: CheckedBackend, slices: Slices): Promise<boolean> {
-    if (backend.totals.count < FILES_RECORDS_MIN) return false;
-    const files = await backend.files(true).catch(() => undefined);
-    if (files === undefined) return false;
-    let snapshot: StateSnapshot | undefined;
+  async #check(parts: StoreParts): Promise<void> {
+    const { clock, logger } = this.#options;
+    const { backend, store } = parts;
+    const snapshot = await backend.records();
     try {
-      snapshot = openStateFiles(files.place);
-      for await (const _ of snapshot.eachRecord(() => undefined)) {
-        await slices.next();
-        if (this.#backend !== backend) return true;
+      let found: Totals = { count: 0, hashSum: 0 };
+      for await (found of longRead(snapshot, 'totals', undefined)) {
+        if (store.finishedCompactRevision === store.compactRevision) await pause(clock, PAUSE_MS);
+        if (this.#parts !== parts) return;
       }
-      return true;
-    } catch {
-      return false;
+      await repairRecords(parts, snapshot, found, this.#options);
+      logger.debug('checked the records of the store', { records: found.count });
     } finally {
-      snapshot?.close();
-      await files.close();
+      snapshot.close();
     }
   }
 }

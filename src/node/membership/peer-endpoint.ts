@@ -6,6 +6,7 @@ import type { ClusterMember } from '../../machine/index.ts';
 import type { OutgoingSnapshot, PeerReceiver, PeerTransport } from '../../peer/index.ts';
 import type { Wal } from '../../storage/index.ts';
 import type { AppliedState } from '../apply/applied-state.ts';
+import { snapshotForPeer } from '../maintenance/take-snapshot.ts';
 import type { Node } from '../node.ts';
 import type { NodeIdentity } from '../node-parts.ts';
 import { DataLostError, EMPTY_LOG_INDEX_MAX, type Exclusions, MemberRemovedError } from './exclusion.ts';
@@ -46,7 +47,7 @@ export function peerEnd(parts: PeerEndParts): PeerEndpoint {
     clusterId: metadata.clusterId,
     memberId: metadata.nodeId,
     members: () => exclusions.named(node()?.peers.members() ?? state.machine.membership.list()),
-    state: () => state.backend.snapshot(),
+    state: () => snapshotForPeer(state.backend),
     receive: (message) => {
       if (listensTo(message.from)) node()?.receive(message);
     },

@@ -3,7 +3,7 @@
  * still needs, a new copy replaces the old one as a whole.
  */
 
-import type { Clock, Key } from '../../base/index.ts';
+import { type Clock, type Key, type Logger, SILENT_LOGGER } from '../../base/index.ts';
 import { type LeaseBook, Store } from '../../mvcc/index.ts';
 import { ReplaceableStore, restoreAll } from '../../node/index.ts';
 import type { DurableBackend } from '../../storage/index.ts';
@@ -13,9 +13,8 @@ const NO_BOOK: LeaseBook = { exists: () => true, attach: () => undefined, detach
 
 export class CopiedState extends ReplaceableStore {
   /** Reads every record, in slices. Rejects with StoreCorruptError or BackendCorruptError. */
-  static async load(backend: DurableBackend, clock: Clock): Promise<CopiedState> {
-    const store = new Store(backend, NO_BOOK, { isSparse: true });
-    await restoreAll({ store, backend }, clock);
-    return new CopiedState({ backend, store });
+  static async load(backend: DurableBackend, clock: Clock, logger: Logger = SILENT_LOGGER): Promise<CopiedState> {
+    const create = () => ({ backend, store: new Store(backend, NO_BOOK, { isSparse: true }) });
+    return new CopiedState(await restoreAll(create, { clock, logger }));
   }
 }

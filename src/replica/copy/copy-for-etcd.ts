@@ -4,7 +4,7 @@
  */
 
 import type { Bytes } from '../../base/index.ts';
-import { saveForEtcd } from '../../node/index.ts';
+import { saveForEtcd } from '../../snapshot/index.ts';
 import { DataDirectoryError } from '../../storage/index.ts';
 import { ReplicaDirectory, type ReplicaDirectoryOptions } from './directory.ts';
 

@@ -10,6 +10,7 @@ import type { ServerConfig } from '../../config/index.ts';
 import { CONFIGURATION_STATE } from '../../machine/index.ts';
 import { StoreCorruptError } from '../../mvcc/index.ts';
 import { fetchMembers, fetchState, helloTo, type OpenChannel } from '../../peer/index.ts';
+import { fromPeerSnapshot } from '../../snapshot/index.ts';
 import { BackendCorruptError, type DataDirectoryOptions, replaceStore } from '../../storage/index.ts';
 import type { ShutdownReason } from '../shutdown-reason.ts';
 import { urlsOfOthers } from './new-cluster.ts';
@@ -62,7 +63,7 @@ async function rebuild(others: readonly string[], options: RebuildOptions): Prom
       const asked = new Asked(url, options);
       try {
         const { index } = await replaceStore(data, {
-          fetch: (own) => asked.state(own),
+          fetch: (own) => fromPeerSnapshot(asked.state(own)),
           confState: (state) => present(state.getState(CONFIGURATION_STATE), 'the configuration in a state'),
         });
         logger.info('rebuilt the store from another member', { url, 'applied-index': index });

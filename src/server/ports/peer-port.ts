@@ -12,7 +12,6 @@ import {
   peerMethods,
   REQUESTS_IN_FLIGHT_MAX,
 } from '../../peer/index.ts';
-import { BACKEND_FORMAT } from '../../storage/index.ts';
 import { ClientPort, getOnly, unobserved } from '../../wire/index.ts';
 import { listenAll } from './listen.ts';
 import type { MemberTls } from './member-tls.ts';
@@ -48,7 +47,6 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwor
     logger,
     observer,
     openChannel: tls.openChannel,
-    storeFormat: BACKEND_FORMAT,
     hasEmptyLog: () => end.hasEmptyLog?.() === true,
     excluded: (why) => end.excluded?.(why),
     reportDown: (peer, isDown) => end.reportDown?.(peer, isDown),

@@ -7,10 +7,11 @@
  */
 
 import { type Bytes, type Clock, type Failpoints, messageOf } from '../../base/index.ts';
-import type { Backend, ScannedRecord, StoreMark } from '../../mvcc/index.ts';
+import type { Backend, StoreMark } from '../../mvcc/index.ts';
 import type { Position } from '../../raft/index.ts';
 import { isOutOfSpace } from '../disk/disk.ts';
 import type { RecordTotals } from './record-totals.ts';
+import type { StateSnapshot } from './state-snapshot.ts';
 
 /** How far the log has been applied. */
 export interface Applied extends Position {
@@ -71,42 +72,28 @@ export interface DurableBackend extends Backend {
   apart(): void;
 
   /**
-   * All records in order of (main, sub), in chunks, for the start. It must be read to its end before anything is
-   * written. Throws BackendCorruptError at the first record that is not as it was written, or at the end if one is
-   * missing.
-   *
-   * With `from`, only the records of revision `from` on that are on disk. This can be read at any time. The caller must
-   * compare `totals` if none may be missing.
-   */
-  scan(from?: number): AsyncIterable<readonly ScannedRecord[]>;
-  /**
-   * As scan(), in a small part of the time if there are many: gives each record to `take`, and pauses after some.
-   * `count` is about how many there are; by default all.
-   */
-  eachRecord(take: TakeRecord, from?: number, count?: number): AsyncIterable<void>;
-
-  /**
    * Makes everything committed so far durable, and resolves with the entry up to which it is. Rejects while the disk is
    * full.
    */
   checkpoint(): Promise<Applied>;
 
   /**
-   * The whole state as of the last commit, to be sent elsewhere. Writes go on. Rejects with SnapshotRejectedError if
-   * SNAPSHOTS_OPEN_MAX are open, and with the failure once the backend has failed. Closing the backend closes the
-   * snapshot, and a full disk may. onSnapshot is not called for a snapshot that stays in this process.
+   * The whole state as of the last commit or a later one, for a client or a peer. Writes continue, but no record is
+   * deleted until it is closed. Closing the backend closes it. Rejects with SnapshotRejectedError if SNAPSHOTS_OPEN_MAX
+   * are open, and with BackendFailedError if a commit cannot be written, also because the disk is full.
    */
-  snapshot(staysHere?: boolean): Promise<StateSnapshot>;
+  snapshot(): Promise<StateSnapshot>;
+  /** The same for the member's own reads: without states and items, without a limit, and not reported to onSnapshot. */
+  records(): Promise<StateSnapshot>;
+
+  /** Deletes rows of records that were deleted before and have come back (table-lock.ts). The totals do not change. */
+  deleteStrays(records: readonly RecordPosition[]): Promise<void>;
+  /** A reader of a snapshot has found corruption. The backend fails as if it had found it itself. */
+  reportCorruption(error: BackendCorruptError): void;
 
   /**
-   * The whole state as of the last commit or a later one, for another thread, which reads it with openStateFiles. It
-   * counts as a snapshot, and is rejected like one. Undefined if the store has no files.
-   */
-  files(staysHere?: boolean): Promise<StateFiles | undefined>;
-
-  /**
-   * Gives the room of deleted records back to the file system, except of those that an open snapshot still holds. Reads
-   * and writes go on meanwhile. Rejects while the disk is full, and when the backend is closed.
+   * Returns the space of deleted records to the file system. Reads and writes continue meanwhile. Rejects while the
+   * disk is full, and when the backend is closed.
    */
   defragment(): Promise<void>;
 
@@ -128,7 +115,7 @@ export interface DurableBackend extends Backend {
   close(): Promise<void>;
 }
 
-/** The KeyValue is in `bytes`, between `from` and `to`. */
+/** The KeyValue is in `bytes`, between `from` and `to`. The bytes are valid until the call returns. */
 export type TakeRecord = (
   main: number,
   sub: number,
@@ -138,48 +125,24 @@ export type TakeRecord = (
   to: number,
 ) => void;
 
-/**
- * Records as rows of etcd's bucket "key": key and value of each, end to end, and the lengths of both. Valid until this
- * returns.
- */
-export type TakeEtcdRows = (rows: Bytes, lengths: Uint32Array) => void;
+export interface RecordPosition {
+  readonly main: number;
+  readonly sub: number;
+}
 
-/**
- * The state after entry `applied`: records, states, mark and summary. Reading it throws BackendCorruptError, or an
- * error if it is closed.
- */
-export interface StateSnapshot {
-  readonly applied: Applied;
+/** A whole state at one revision. Reading it throws BackendCorruptError, or an Error once it is closed. */
+export interface RecordSource {
   readonly mark: StoreMark;
-  /** In order of (main, sub). */
-  records(): AsyncIterable<readonly ScannedRecord[]>;
-  /**
-   * Gives each record to `take`, in the same order, and pauses after some. Makes no objects of them where it can. Where
-   * it is faster, many go to `takeRows` together, if that is given.
-   */
-  eachRecord(take: TakeRecord, takeRows?: TakeEtcdRows): AsyncIterable<void>;
   readonly recordCount: number;
   /** At least as many bytes as all KeyValues have together, and hardly more. */
   recordBytesMax(): Promise<number>;
-  items(kind: string): AsyncIterable<readonly Item[]>;
+  /** Passes each record to `take`, in order of (main, sub), and yields after each chunk. */
+  eachRecord(take: TakeRecord): AsyncIterable<void>;
+  /** All items of a kind, in order of their names, in chunks. */
+  items(kind: string): Iterable<readonly Item[]> | AsyncIterable<readonly Item[]>;
   getState(name: string): Bytes | undefined;
-  /** In the format of snapshot-encoding.ts, each at most STATE_CHUNK_BYTES_MAX. They can be read once. */
-  readonly chunks: AsyncIterable<Bytes>;
-  /** Frees what it holds; the reading of the chunks ends with an error. Calling it again does nothing. */
+  /** Calling it again does nothing. */
   close(): void;
-}
-
-/** A copy of LevelDB's files. Only `place` can be sent to another thread. */
-export interface StateFiles {
-  readonly place: StatePosition;
-  /** To be called when nobody reads them any more. Calling it again does nothing. */
-  close(): Promise<void>;
-}
-
-export interface StatePosition {
-  readonly path: string;
-  /** The files have the state after this entry or a later one. */
-  readonly appliedIndex: number;
 }
 
 export interface BackendOptions {

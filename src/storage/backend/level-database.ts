@@ -16,34 +16,37 @@
  * answered from a copy (level-copy.ts):
  *
  *     failed, still read      ->      closed, the copy is read      ->      reopened, the copy is removed
+ *
+ * Iterators, `get` and `getMany` take a LevelDB snapshot. They must run under the lock: see table-lock.ts.
  */
 
 import { existsSync } from 'node:fs';
 import { readdir, rm, stat, truncate } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import type { Bytes } from '../../base/index.ts';
+import { type Bytes, messageOf } from '../../base/index.ts';
 import { errorCode, isOutOfSpace } from '../disk/disk.ts';
-import { freeBytesBelow } from '../disk/node-disk.ts';
 import { BackendCorruptError, DataDirectoryError } from './backend.ts';
-import type { Level } from './level.ts';
+import { causeOf, isCorruption, type Level, levelAt, readChunk, readError } from './level.ts';
 import { LevelBatch } from './level-batch.ts';
-import { copyLevel, linkTables } from './level-copy.ts';
+import { copyLevel } from './level-copy.ts';
 import { type LevelLogRest, restsOfLevelLogs } from './level-log.ts';
-import type { OrderedTable, Row, TableBatch, TableFiles, TableView } from './ordered-table.ts';
+import { shareLevel } from './level-share.ts';
+import {
+  type OrderedTable,
+  type Row,
+  scanInChunks,
+  type TableBatch,
+  type TableShare,
+  type TableView,
+} from './ordered-table.ts';
+import { TableLock } from './table-lock.ts';
 
-/** Rows and bytes read in one step of a scan, which takes the main thread about a millisecond. */
-const SCAN_ROWS = 1000;
-const SCAN_BYTES = 1024 * 1024;
-/** LevelDB's own cache of blocks. Small: RecordCache stands before it. */
-const BLOCK_CACHE_BYTES = 8 * 1024 * 1024;
-/** How much is gathered in memory, and in one log file, before it becomes a table file. */
-const WRITE_BUFFER_BYTES = 8 * 1024 * 1024;
-/** Room for two such tables, and for what other programs write meanwhile. */
-const FLUSH_ROOM_BYTES: number = 4 * WRITE_BUFFER_BYTES;
 /** The size on disk is looked up again after so many bytes written. */
 const SIZE_STALE_BYTES = 4 * 1024 * 1024;
 /** How often the size is looked up when LevelDB turns a log into a table meanwhile. Then the last answer is taken. */
 const MEASUREMENTS_MAX = 3;
+const IN_USE = 'it is in use by another process';
 const BEFORE_ALL_KEYS = '';
 /** Beyond all keys. */
 const AFTER_ALL_KEYS = '\u007f';
@@ -51,8 +54,11 @@ const AFTER_ALL_KEYS = '\u007f';
 const MARK = '!';
 const AFTER_ALL_MARKS: string = AFTER_ALL_KEYS + AFTER_ALL_KEYS;
 
-type LevelSnapshot = ReturnType<Level['snapshot']>;
-type LevelIterator = ReturnType<Level['iterator']>;
+/**
+ * Databases that this thread has open or is opening. With `multithreading`, a second open in the same process would
+ * share the first one's database instead of failing on its lock.
+ */
+const inUse = new Set<string>();
 
 export class LevelDatabase implements OrderedTable {
   readonly path: string;
@@ -60,8 +66,8 @@ export class LevelDatabase implements OrderedTable {
   #level: Level;
   /** Whether `#level` is the copy. */
   #isCopy = false;
-  /** The last write that was asked for. Never rejects. */
-  #writing: Promise<unknown> = Promise.resolve();
+  readonly #lock = new TableLock();
+  #isClosed = false;
   /** The error of the first write that has failed since the database was opened. */
   #failure: Error | undefined;
   /** The size on disk when it was last measured, and how much had been written by then. */
@@ -69,8 +75,6 @@ export class LevelDatabase implements OrderedTable {
   #measuredAt = 0;
   #writtenBytes = 0;
   #isMeasuring = false;
-  /** How often the files have been linked. */
-  #linked = 0;
 
   private constructor(path: string, level: Level, sizeBytes: number) {
     this.path = path;
@@ -83,6 +87,17 @@ export class LevelDatabase implements OrderedTable {
    * with DataDirectoryError or BackendCorruptError.
    */
   static async open(path: string, cut?: (rest: LevelLogRest) => void): Promise<LevelDatabase> {
+    if (inUse.has(resolve(path))) throw new DataDirectoryError(path, IN_USE);
+    inUse.add(resolve(path));
+    try {
+      return await LevelDatabase.#open(path, cut);
+    } catch (error) {
+      inUse.delete(resolve(path));
+      throw error;
+    }
+  }
+
+  static async #open(path: string, cut?: (rest: LevelLogRest) => void): Promise<LevelDatabase> {
     await checkCopyFree(path);
     const level = await openLevel(path, cut).catch(async (error: unknown) => {
       if (!isOutOfSpace(error)) throw error;
@@ -99,16 +114,11 @@ export class LevelDatabase implements OrderedTable {
   }
 
   get(key: string): Bytes | undefined {
-    return this.#get(key);
-  }
-
-  #get(key: string, snapshot?: LevelSnapshot): Bytes | undefined {
     try {
-      // Options, even empty ones, are copied for each call.
-      return snapshot === undefined ? this.#level.getSync(key) : this.#level.getSync(key, { snapshot });
+      // It takes no LevelDB snapshot, so it needs no lock.
+      return this.#level.getSync(key);
     } catch (error) {
-      if (isCorruption(error)) throw new BackendCorruptError(this.path, errorText(error), { cause: error });
-      throw error;
+      throw readError(this.path, error);
     }
   }
 
@@ -123,68 +133,31 @@ export class LevelDatabase implements OrderedTable {
   }
 
   scan(from: string, to: string): AsyncIterable<readonly Row[]> {
-    return this.#scan(from, to, {}, new Set());
+    return scanInChunks(from, async (next) => {
+      const release = await this.#lock.read();
+      try {
+        return await this.#readChunk(next, to);
+      } finally {
+        release();
+      }
+    });
   }
 
-  view(): TableView {
-    const snapshot = this.#level.snapshot();
-    const iterators = new Set<LevelIterator>();
+  async view(): Promise<TableView> {
     return {
-      get: (key) => this.#get(key, snapshot),
-      scan: (from, to) => this.#scan(from, to, { snapshot }, iterators),
-      close: async () => {
-        // LevelDB keeps a snapshot for as long as an iterator reads it.
-        for (const iterator of iterators) await iterator.close();
-        await snapshot.close();
-      },
+      path: this.path,
+      close: await this.#lock.read(),
+      get: (key) => this.get(key),
+      scan: (from, to) => scanInChunks(from, (next) => this.#readChunk(next, to)),
     };
   }
 
-  /** The iterator is in `iterators` while it reads. */
-  async *#scan(
-    from: string,
-    to: string,
-    options: { readonly snapshot?: LevelSnapshot },
-    iterators: Set<LevelIterator>,
-  ): AsyncIterable<readonly Row[]> {
-    const iterator = this.#level.iterator({ gte: from, lt: to, highWaterMarkBytes: SCAN_BYTES, ...options });
-    iterators.add(iterator);
-    try {
-      // One step ahead: LevelDB reads in another thread while these rows are being looked at.
-      let next = iterator.nextv(SCAN_ROWS);
-      for (;;) {
-        const rows = await next;
-        if (rows.length === 0) return;
-        next = iterator.nextv(SCAN_ROWS);
-        // Awaited in the next round, or by close() if there is none.
-        next.catch(() => undefined);
-        yield rows;
-      }
-    } catch (error) {
-      if (isCorruption(error)) throw new BackendCorruptError(this.path, errorText(error), { cause: error });
-      throw error;
-    } finally {
-      iterators.delete(iterator);
-      await iterator.close();
-    }
-  }
+  readonly share = (): TableShare => shareLevel(this.#lock, () => (this.#isClosed ? null : this.#level.location));
 
-  readonly files = async (): Promise<TableFiles> => {
-    if (this.#failure !== undefined) throw this.#failure;
-    // If what is in memory could not be written out, LevelDB would reject all writes.
-    if ((await freeBytesBelow(this.path)) < FLUSH_ROOM_BYTES)
-      throw new Error(`the disk below ${this.path} is almost full`);
-    await this.#level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS);
-    const path = `${copyPath(this.path)}/files-${++this.#linked}`;
-    const remove = (): Promise<void> => rm(path, { recursive: true, force: true });
-    try {
-      await linkTables(this.path, path);
-    } catch (error) {
-      await Promise.allSettled([remove()]);
-      throw error;
-    }
-    return { path, remove };
-  };
+  async #readChunk(from: string, to: string): Promise<readonly Row[]> {
+    if (this.#isClosed) throw new Error('the store has been closed');
+    return await readChunk(this.#level, this.path, from, to);
+  }
 
   async flush(): Promise<void> {
     // There is no key in this range, so LevelDB only writes out what is in memory.
@@ -211,21 +184,20 @@ export class LevelDatabase implements OrderedTable {
   }
 
   async reopen(): Promise<void> {
-    if (!this.#isCopy) {
-      await this.#writing;
-      const copy = await copyLevel(this.path, copyPath(this.path), openLevel);
-      const failed = this.#level;
-      this.#level = copy;
-      this.#isCopy = true;
-      await failed.close();
-    }
-    const level = await openLevel(this.path);
-    const copy = this.#level;
-    this.#level = level;
-    this.#isCopy = false;
-    this.#failure = undefined;
-    await copy.close();
+    if (!this.#isCopy) await this.#switchTo(await copyLevel(this.path, copyPath(this.path), openLevel), true);
+    await this.#switchTo(await openLevel(this.path), false);
     await removeCopy(this.path);
+  }
+
+  /** Continues with another database, and closes the one before. No thread has that open while this holds the lock. */
+  #switchTo(level: Level, isCopy: boolean): Promise<void> {
+    return this.#lock.write(async () => {
+      const before = this.#level;
+      this.#level = level;
+      this.#isCopy = isCopy;
+      if (!isCopy) this.#failure = undefined;
+      await before.close();
+    });
   }
 
   sizeBytes(): number {
@@ -233,26 +205,29 @@ export class LevelDatabase implements OrderedTable {
   }
 
   async close(): Promise<void> {
-    await this.#level.close();
-    if (this.#isCopy) await removeCopy(this.path);
+    await this.#lock.write(async () => {
+      if (this.#isClosed) return;
+      this.#isClosed = true;
+      try {
+        await this.#level.close();
+        if (this.#isCopy) await removeCopy(this.path);
+      } finally {
+        inUse.delete(resolve(this.path));
+      }
+    });
   }
 
-  /** Writes go one at a time. After one has failed, none does. */
-  async #write(write: () => Promise<void>): Promise<void> {
-    const writing = this.#writeAfter(this.#writing, write);
-    this.#writing = Promise.allSettled([writing]);
-    await writing;
-  }
-
-  async #writeAfter(before: Promise<unknown>, write: () => Promise<void>): Promise<void> {
-    await before;
-    if (this.#failure !== undefined) throw this.#failure;
-    try {
-      await write();
-    } catch (error) {
-      this.#failure = error as Error;
-      throw error;
-    }
+  /** Writes go one at a time, and never while a LevelDB snapshot exists. After one has failed, all do. */
+  #write(write: () => Promise<void>): Promise<void> {
+    return this.#lock.write(async () => {
+      if (this.#failure !== undefined) throw this.#failure;
+      try {
+        await write();
+      } catch (error) {
+        this.#failure = error as Error;
+        throw error;
+      }
+    });
   }
 
   #wrote(bytes: number): void {
@@ -277,18 +252,13 @@ export class LevelDatabase implements OrderedTable {
 /** Rejects with DataDirectoryError or BackendCorruptError. */
 async function openLevel(path: string, cut?: (rest: LevelLogRest) => void): Promise<Level> {
   const rests = await restsOfLevelLogs(path);
-  if (rests.length > 0) await checkFree(path);
+  // Also finds another thread that has it open.
+  await checkFree(path);
   for (const rest of rests) {
     await truncate(rest.file, rest.offset);
     cut?.(rest);
   }
-  const level: Level = new ClassicLevel<string, Uint8Array>(path, {
-    keyEncoding: 'utf8',
-    valueEncoding: 'view',
-    compression: true,
-    cacheSize: BLOCK_CACHE_BYTES,
-    writeBufferSize: WRITE_BUFFER_BYTES,
-  });
+  const level = levelAt(path, true);
   try {
     await level.open();
   } catch (error) {
@@ -315,10 +285,7 @@ async function checkCopyFree(path: string): Promise<void> {
   if (existsSync(`${copyPath(path)}/LOCK`)) await checkFree(path, copyPath(path));
 }
 
-/**
- * The copy, and links to files that other threads read, are in the table's directory. LevelDB leaves files alone that
- * are not named like its own.
- */
+/** The copy is in the table's directory. LevelDB ignores files that are not named like its own. */
 function copyPath(path: string): string {
   return `${path}/reading`;
 }
@@ -362,27 +329,13 @@ function sum(numbers: Iterable<number>): number {
   return total;
 }
 
-/** LevelDB's own error is the cause of classic-level's. */
-function causeOf(error: unknown): unknown {
-  return error instanceof Error && error.cause !== undefined ? error.cause : error;
-}
-
-function errorText(error: unknown): string {
-  const cause = causeOf(error);
-  return cause instanceof Error ? cause.message : String(cause);
-}
-
-function isCorruption(error: unknown): boolean {
-  return errorCode(error) === 'LEVEL_CORRUPTION' || errorCode(causeOf(error)) === 'LEVEL_CORRUPTION';
-}
-
 function openError(path: string, error: unknown): Error {
   const cause = causeOf(error);
   if (errorCode(cause) === 'LEVEL_LOCKED') {
-    return new DataDirectoryError(path, 'it is in use by another process', { cause });
+    return new DataDirectoryError(path, IN_USE, { cause });
   }
   // LevelDB reports an I/O error both for a missing file and for one that may not be opened.
-  const text = errorText(error);
+  const text = messageOf(cause);
   if (isCorruption(error) || /no such file|does not exist|not a regular file/i.test(text)) {
     return new BackendCorruptError(path, text, { cause });
   }

@@ -1,11 +1,9 @@
 /** LevelDB's tables in the file system: each in a directory of its own. */
 
 import { readdir, rm } from 'node:fs/promises';
-import { LevelFileThreads } from '../level-file-threads.ts';
-import { LevelLoader } from '../level-loader.ts';
 import { LevelDatabase } from './level-database.ts';
 import type { LevelLogRest } from './level-log.ts';
-import type { OrderedTable, TableLoader, Tables } from './ordered-table.ts';
+import type { OrderedTable, Tables } from './ordered-table.ts';
 
 export class LevelDatabases implements Tables {
   readonly #cut: ((rest: LevelLogRest) => void) | undefined;
@@ -22,17 +20,6 @@ export class LevelDatabases implements Tables {
 
   open(path: string): Promise<OrderedTable> {
     return LevelDatabase.open(path, this.#cut);
-  }
-
-  async load(path: string, fill: (rows: TableLoader) => Promise<void>): Promise<void> {
-    const threads = new LevelFileThreads();
-    try {
-      const loader = new LevelLoader(path, (job) => threads.write(job));
-      await fill(loader);
-      await loader.end();
-    } finally {
-      await threads.close();
-    }
   }
 
   remove(path: string): Promise<void> {

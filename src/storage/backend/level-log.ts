@@ -29,7 +29,6 @@ const HEADER_BYTES = 7;
 const CRC_MASK = 0xa282ead8;
 const WHOLE = 1;
 const FIRST = 2;
-const MIDDLE = 3;
 const LAST = 4;
 const BATCH_HEAD_BYTES = 12;
 
@@ -104,27 +103,8 @@ function* recordsIn(log: Bytes): Iterable<LogRecord> {
   }
 }
 
-/** A log with one record. */
-export function encodeLevelLog(record: Bytes): Bytes {
-  const parts: Bytes[] = [];
-  let at = 0;
-  do {
-    const length = Math.min(record.length - at, BLOCK_BYTES - HEADER_BYTES);
-    const isLast = at + length === record.length;
-    const part = Buffer.alloc(HEADER_BYTES + length);
-    part.writeUInt16LE(length, 4);
-    part[6] = at === 0 ? (isLast ? WHOLE : FIRST) : isLast ? LAST : MIDDLE;
-    part.set(record.subarray(at, at + length), HEADER_BYTES);
-    part.writeUInt32LE(maskedCrc(part.subarray(6)), 0);
-    parts.push(part);
-    at += length;
-  } while (at < record.length);
-  return Buffer.concat(parts);
-}
-
-export const maskedCrc = (bytes: Bytes): number => masked(quickCrc32c(bytes));
-
 /** LevelDB's form of a CRC-32C: rotated right by 15 bits, and a constant added. */
-export function masked(crc: number): number {
+function maskedCrc(bytes: Bytes): number {
+  const crc = quickCrc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + CRC_MASK) >>> 0;
 }

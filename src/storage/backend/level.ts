@@ -1,5 +1,56 @@
-/** A LevelDB database with text keys. */
+/** A LevelDB database with text keys: how every thread opens it, reads a chunk of rows, and interprets its errors. */
 
-import type { ClassicLevel } from 'classic-level';
+import { ClassicLevel } from 'classic-level';
+import { messageOf } from '../../base/index.ts';
+import { errorCode } from '../disk/disk.ts';
+import { BackendCorruptError } from './backend.ts';
+import type { Row } from './ordered-table.ts';
 
 export type Level = ClassicLevel<string, Uint8Array>;
+
+/** Rows and bytes in one chunk of a scan. Writes wait while it is read, for a few milliseconds. */
+const SCAN_ROWS = 1000;
+const SCAN_BYTES = 1024 * 1024;
+/** LevelDB's own cache of blocks. Small: RecordCache stands before it. */
+const BLOCK_CACHE_BYTES = 8 * 1024 * 1024;
+/** How much is collected in memory, and in one log file, before it becomes a table file. */
+export const WRITE_BUFFER_BYTES: number = 8 * 1024 * 1024;
+
+/** The caller opens it. All instances in this process with the same path share one database. */
+export function levelAt(path: string, createIfMissing: boolean): Level {
+  return new ClassicLevel<string, Uint8Array>(path, {
+    keyEncoding: 'utf8',
+    valueEncoding: 'view',
+    compression: true,
+    cacheSize: BLOCK_CACHE_BYTES,
+    writeBufferSize: WRITE_BUFFER_BYTES,
+    multithreading: true,
+    createIfMissing,
+  });
+}
+
+/** The first rows with from <= key < to. The caller holds the table's lock. `path` is for error messages. */
+export async function readChunk(level: Level, path: string, from: string, to: string): Promise<readonly Row[]> {
+  const iterator = level.iterator({ gte: from, lt: to, highWaterMarkBytes: SCAN_BYTES });
+  try {
+    return await iterator.nextv(SCAN_ROWS);
+  } catch (error) {
+    throw readError(path, error);
+  } finally {
+    await iterator.close();
+  }
+}
+
+/** BackendCorruptError if LevelDB has found corruption, otherwise the error itself. */
+export function readError(path: string, error: unknown): unknown {
+  return isCorruption(error) ? new BackendCorruptError(path, messageOf(causeOf(error)), { cause: error }) : error;
+}
+
+/** LevelDB's own error is the cause of classic-level's. */
+export function causeOf(error: unknown): unknown {
+  return error instanceof Error && error.cause !== undefined ? error.cause : error;
+}
+
+export function isCorruption(error: unknown): boolean {
+  return errorCode(error) === 'LEVEL_CORRUPTION' || errorCode(causeOf(error)) === 'LEVEL_CORRUPTION';
+}

@@ -4,14 +4,11 @@
  * A change goes into the cache and into a batch, which is written in the background (batch-writer.ts). Reads ask the
  * cache first, then the table. The cache has everything that is not written yet, so a read sees all earlier changes.
  *
- * At the start, scan() checks the CRC of each record, then the number of records and the sum of their hashes against
- * the summary.
+ * Long reads use a snapshot (state-snapshot.ts). While one is open, no record is deleted.
  */
 
-import { type Bytes, Slab } from '../../base/index.ts';
-import type { ScannedRecord, StoreMark } from '../../mvcc/index.ts';
-import { FILES_RECORDS_MIN, type FilesSnapshot, openStateFiles } from '../state-files.ts';
-import { SNAPSHOTS_OPEN_MAX, TableSnapshot } from '../table-snapshot.ts';
+import { assert, type Bytes, Slab } from '../../base/index.ts';
+import type { StoreMark } from '../../mvcc/index.ts';
 import {
   type Applied,
   BackendCorruptError,
@@ -19,18 +16,14 @@ import {
   type BackendOptions,
   type DurableBackend,
   type Item,
+  type RecordPosition,
   SnapshotRejectedError,
-  type StateFiles,
-  type StateSnapshot,
-  type TakeRecord,
 } from './backend.ts';
 import { BatchWriter } from './batch-writer.ts';
-import type { OrderedTable, Row } from './ordered-table.ts';
+import type { OrderedTable } from './ordered-table.ts';
 import { CACHE_BYTES, RecordCache } from './record-cache.ts';
 import {
   decodeChecked,
-  decodeRecord,
-  decodeSummary,
   encodeChecked,
   encodeSummary,
   isRecordValue,
@@ -38,20 +31,22 @@ import {
   itemKeys,
   noteKey,
   RECORD_HEAD_BYTES,
-  SUMMARY_KEY,
   type Summary,
   stateKey,
 } from './record-encoding.ts';
 import { recordHash } from './record-hash.ts';
-import { RECORD_KEYS_FROM, RECORD_KEYS_TO, recordKey } from './record-key.ts';
+import { recordKey } from './record-key.ts';
 import { RecordTotals } from './record-totals.ts';
-import { EMPTY_SUMMARY, readSummary } from './table-summary.ts';
+import { copyStates, SNAPSHOTS_OPEN_MAX, StateSnapshot } from './state-snapshot.ts';
+import { readSummary } from './table-summary.ts';
 import { deleteUnfinishedRevision } from './unfinished-revision.ts';
 
 /** How much of the store is compacted in one step when it is defragmented. */
 const DEFRAGMENTED_BYTES = 64 * 1024 * 1024;
 /** The summary, which is in use even if no record is. */
 const SUMMARY_BYTES = 80;
+/** How often a snapshot checks whether the last deletions of a compaction have been committed. */
+const COMMIT_POLL_MS = 10;
 const BEFORE_ALL_KEYS = '!';
 const AFTER_ALL_KEYS = '\u007f';
 
@@ -63,7 +58,6 @@ export class RecordBackend implements DurableBackend {
   readonly #cache: RecordCache;
   /** Records that the cache does not keep. As Buffers they would cost the garbage collector more than the copies. */
   readonly #passing = new Slab();
-  readonly #found: Summary;
   readonly #writer: BatchWriter;
   /** The summary's parts: the mark after the last change, and the position of the last commit. */
   #mark: StoreMark;
@@ -73,18 +67,19 @@ export class RecordBackend implements DurableBackend {
   /** The size of the records that were deleted since the table was last defragmented. */
   #deletedBytes: number;
   readonly #states = new Map<string, Bytes>();
-  readonly #snapshots = new Set<TableSnapshot>();
-  /** Snapshots that are being opened. */
-  #snapshotsOpening = 0;
-  /** Snapshots that other threads read. */
-  #filesOpen = 0;
+  readonly #snapshots = new Set<StateSnapshot>();
+  /** Snapshots that are open or being opened: all, and those for clients and peers. */
+  #pins = 0;
+  #sentSnapshots = 0;
+  /** The numbers of the last batch that deletes a record, and of the last batch that was written. */
+  #deletingBatch = 0;
+  #writtenBatch = 0;
   #isClosed = false;
 
   private constructor(table: OrderedTable, options: BackendOptions, found: Summary) {
     this.#table = table;
     this.#options = options;
     this.#cache = new RecordCache(options.cacheBytes ?? CACHE_BYTES);
-    this.#found = found;
     this.mark = found.mark;
     this.applied = found.applied;
     this.#mark = found.mark;
@@ -96,7 +91,10 @@ export class RecordBackend implements DurableBackend {
     this.#writer = new BatchWriter(table, {
       ...options,
       summary: () => encodeSummary(this.#summary()),
-      written: (number) => this.#cache.written(number),
+      written: (number) => {
+        this.#writtenBatch = number;
+        this.#cache.written(number);
+      },
     });
   }
 
@@ -112,6 +110,10 @@ export class RecordBackend implements DurableBackend {
 
   get totals(): DurableBackend['totals'] {
     return this.#totals;
+  }
+
+  get isPinned(): boolean {
+    return this.#pins > 0;
   }
 
   getRecord(main: number, sub: number, isPassing = false): Bytes | undefined {
@@ -137,7 +139,9 @@ export class RecordBackend implements DurableBackend {
   }
 
   deleteRecord(main: number, sub: number): void {
+    assert(!this.isPinned, 'no record is deleted while a snapshot is open');
     this.#writer.change();
+    this.#deletingBatch = this.#writer.number;
     const cached = this.#cache.get(main, sub);
     const bytes =
       cached instanceof Uint8Array ? cached.length + RECORD_HEAD_BYTES : this.#bytes / Math.max(1, this.#totals.count);
@@ -229,58 +233,6 @@ export class RecordBackend implements DurableBackend {
     this.#writer.apart();
   }
 
-  async *scan(from = 0): AsyncIterable<readonly ScannedRecord[]> {
-    const totals = new RecordTotals();
-    let bytes = 0;
-    for await (const rows of this.#table.scan(from === 0 ? RECORD_KEYS_FROM : recordKey(from, 0), RECORD_KEYS_TO)) {
-      const records: ScannedRecord[] = [];
-      for (const row of rows) {
-        const record = this.#scanned(row);
-        totals.add(record.main, record.sub);
-        bytes += row[1].length;
-        records.push(record);
-      }
-      yield records;
-    }
-    if (from > 0) return;
-    const found = this.#found;
-    if (!totals.equals(found)) {
-      const reason =
-        totals.count === found.count
-          ? 'some records are missing and others, long deleted, have come back'
-          : `it should hold ${found.count} records, but there are ${totals.count}`;
-      throw this.#writer.fail(new BackendCorruptError(this.#table.path, reason));
-    }
-    this.#bytes = bytes;
-    this.#deletedBytes = Math.max(0, this.sizeBytes() - bytes);
-  }
-
-  async *eachRecord(take: TakeRecord, from = 0, count: number = this.#totals.count): AsyncIterable<void> {
-    // Without room on the disk there can be no copy of the files.
-    const files = count < FILES_RECORDS_MIN ? undefined : await this.files(true).catch(() => undefined);
-    if (files === undefined) {
-      for await (const records of this.scan(from)) {
-        for (const { main, sub, tombstone, keyValue } of records) {
-          take(main, sub, tombstone, keyValue, 0, keyValue.length);
-        }
-        yield;
-      }
-      return;
-    }
-    let snapshot: FilesSnapshot | undefined;
-    try {
-      snapshot = openStateFiles(files.place);
-      yield* from === 0 ? snapshot.eachRecord(take) : snapshot.eachRecordFrom(from, take);
-    } catch (error) {
-      if (!(error instanceof BackendCorruptError)) throw error;
-      // It names the copy.
-      throw this.#writer.fail(new BackendCorruptError(this.#table.path, error.reason, { cause: error }));
-    } finally {
-      snapshot?.close();
-      await files.close();
-    }
-  }
-
   async checkpoint(): Promise<Applied> {
     const applied = this.#applied;
     await this.#writer.written();
@@ -295,58 +247,30 @@ export class RecordBackend implements DurableBackend {
     return applied;
   }
 
-  async snapshot(staysHere = false): Promise<StateSnapshot> {
-    this.#checkSnapshots();
-    this.#snapshotsOpening++;
-    try {
-      await this.#writer.written();
-    } finally {
-      this.#snapshotsOpening--;
+  async snapshot(): Promise<StateSnapshot> {
+    if (this.#sentSnapshots >= SNAPSHOTS_OPEN_MAX) {
+      throw new SnapshotRejectedError(`${SNAPSHOTS_OPEN_MAX} snapshots are open already`);
     }
-    const view = this.#table.view();
-    // The table may have later commits already. Its summary says which.
-    const value = view.get(SUMMARY_KEY);
-    const summary = value === undefined ? EMPTY_SUMMARY : decodeSummary(value);
-    if (summary === undefined || 'otherFormat' in summary) {
-      await view.close();
-      throw this.#writer.fail(new BackendCorruptError(this.#table.path, 'the summary is not as it was written'));
-    }
+    this.#sentSnapshots++;
+    const snapshot = await this.#openSnapshot(true, () => this.#sentSnapshots--);
     const opened = performance.now();
-    const snapshot: TableSnapshot = new TableSnapshot(this.#table.path, view, summary, () => {
-      this.#snapshots.delete(snapshot);
-      if (!staysHere) this.#options.onSnapshot?.((performance.now() - opened) / 1000);
-    });
-    this.#snapshots.add(snapshot);
+    snapshot.closed.addEventListener('abort', () => this.#options.onSnapshot?.((performance.now() - opened) / 1000));
     return snapshot;
   }
 
-  async files(staysHere = false): Promise<StateFiles | undefined> {
-    if (this.#table.files === undefined) return undefined;
-    this.#checkSnapshots();
-    this.#filesOpen++;
-    const appliedIndex = this.#applied.index;
-    const opened = performance.now();
-    let isOpen = true;
-    const closed = (): void => {
-      if (isOpen) this.#filesOpen--;
-      isOpen = false;
-    };
-    try {
-      await this.#writer.written();
-      const files = await this.#table.files();
-      return {
-        place: { path: files.path, appliedIndex },
-        close: async () => {
-          if (!isOpen) return;
-          closed();
-          if (!staysHere) this.#options.onSnapshot?.((performance.now() - opened) / 1000);
-          await files.remove();
-        },
-      };
-    } catch (error) {
-      closed();
-      throw error;
-    }
+  records(): Promise<StateSnapshot> {
+    return this.#openSnapshot(false);
+  }
+
+  async deleteStrays(records: readonly RecordPosition[]): Promise<void> {
+    const batch = this.#table.batch();
+    for (const { main, sub } of records) batch.delete(recordKey(main, sub));
+    await batch.write();
+    await this.checkpoint();
+  }
+
+  reportCorruption(error: BackendCorruptError): void {
+    this.#writer.fail(error);
   }
 
   async defragment(): Promise<void> {
@@ -384,15 +308,43 @@ export class RecordBackend implements DurableBackend {
     await this.#table.close();
   }
 
-  #checkSnapshots(): void {
-    if (this.#snapshots.size + this.#snapshotsOpening + this.#filesOpen < SNAPSHOTS_OPEN_MAX) return;
-    throw new SnapshotRejectedError(`${SNAPSHOTS_OPEN_MAX} snapshots are open already`);
+  /** `ended` is called once: when the snapshot is closed, or cannot be opened. */
+  async #openSnapshot(withStates: boolean, ended?: () => void): Promise<StateSnapshot> {
+    this.#pins++;
+    const unpin = (): void => {
+      this.#pins--;
+      ended?.();
+    };
+    try {
+      const snapshot = await this.#readSnapshot(withStates);
+      if (this.#isClosed) throw new BackendFailedError('it is closed');
+      this.#snapshots.add(snapshot);
+      snapshot.closed.addEventListener('abort', () => {
+        this.#snapshots.delete(snapshot);
+        unpin();
+      });
+      return snapshot;
+    } catch (error) {
+      unpin();
+      throw error instanceof BackendCorruptError ? this.#writer.fail(error) : error;
+    }
   }
 
-  #scanned([key, value]: Row): ScannedRecord {
-    const record = decodeRecord(key, value);
-    if (record !== undefined) return record;
-    throw this.#writer.fail(new BackendCorruptError(this.#table.path, `record "${key}" is not as it was written`));
+  async #readSnapshot(withStates: boolean): Promise<StateSnapshot> {
+    await this.#writer.written();
+    // Deletions made during a long entry are committed with it. They must not reach the table after the snapshot.
+    while (this.#writtenBatch < this.#deletingBatch) {
+      await new Promise<void>((resolve) => void this.#options.clock.after(COMMIT_POLL_MS, resolve));
+      await this.#writer.written();
+    }
+    const view = await this.#table.view();
+    try {
+      // The table may have later commits already. Its summary says which.
+      const summary = await readSummary(view);
+      return new StateSnapshot(this.#table, { summary, states: withStates ? await copyStates(view) : [] });
+    } finally {
+      view.close();
+    }
   }
 
   #summary(): Summary {

@@ -3,18 +3,15 @@
  *
  *     r 0000000000002a 00000000       record (42, 0)
  *
- * They are text for LevelDB, which takes a string three times as fast as bytes, and bytes where its files are read
- * without it.
+ * They are text, because LevelDB takes a string three times as fast as bytes.
  */
-
-import type { Bytes } from '../../base/index.ts';
 
 export const RECORD_KEYS_FROM = 'r';
 export const RECORD_KEYS_TO = 's';
 
 const MAIN_DIGITS = 14;
 const SUB_DIGITS = 8;
-export const RECORD_KEY_BYTES: number = 1 + MAIN_DIGITS + SUB_DIGITS;
+const RECORD_KEY_BYTES: number = 1 + MAIN_DIGITS + SUB_DIGITS;
 /** As many digits as fit into 32 bits, whose arithmetic is much faster than that of larger numbers. */
 const LOW_DIGITS = 8;
 const LOW_VALUES = 0x1_0000_0000;
@@ -46,15 +43,6 @@ export function subOfKey(key: string): number {
   return digitsOfText(key, SUB_AT, SUB_DIGITS);
 }
 
-/** The same for a key of RECORD_KEY_BYTES. */
-export function mainInKey(key: Bytes): number {
-  return joined(digitsIn(key, 1, HIGH_DIGITS), digitsIn(key, 1 + HIGH_DIGITS, LOW_DIGITS));
-}
-
-export function subInKey(key: Bytes): number {
-  return digitsIn(key, SUB_AT, SUB_DIGITS);
-}
-
 function joined(high: number, low: number): number {
   return high < 0 || low < 0 ? -1 : high * LOW_VALUES + low;
 }
@@ -64,16 +52,6 @@ function digitsOfText(key: string, from: number, count: number): number {
   let number = 0;
   for (let at = from; at < from + count; at++) {
     const digit = digitOf(key.charCodeAt(at));
-    if (digit < 0) return -1;
-    number = (number << 4) | digit;
-  }
-  return number >>> 0;
-}
-
-function digitsIn(key: Bytes, from: number, count: number): number {
-  let number = 0;
-  for (let at = from; at < from + count; at++) {
-    const digit = digitOf(key[at] as number);
     if (digit < 0) return -1;
     number = (number << 4) | digit;
   }

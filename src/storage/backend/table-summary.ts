@@ -19,7 +19,7 @@ export const EMPTY_SUMMARY: Summary = {
  * EMPTY_SUMMARY for an empty table. Rejects with BackendCorruptError, or with DataDirectoryError if the table is of
  * another format.
  */
-export async function readSummary(table: OrderedTable): Promise<Summary> {
+export async function readSummary(table: Pick<OrderedTable, 'path' | 'get' | 'scan'>): Promise<Summary> {
   const value = table.get(SUMMARY_KEY);
   if (value === undefined) {
     for await (const rows of table.scan('', AFTER_ALL_KEYS)) {

@@ -18,13 +18,11 @@
  * places, which were never committed. It must begin anew behind the snapshot: `installedAhead`.
  */
 
-import type { Bytes } from '../../base/index.ts';
 import type { WalMetadata } from '../../codec/index.ts';
 import { BackendCorruptError, type BackendOptions, type DurableBackend } from '../backend/backend.ts';
 import type { Tables } from '../backend/ordered-table.ts';
+import type { FillStore } from '../backend/record-sink.ts';
 import { type Disk, isOutOfSpace } from '../disk/disk.ts';
-import { type PackedState, packState } from '../snapshot-files.ts';
-import type { ImportedState } from '../snapshot-rows.ts';
 import { type RecoveredWal, Wal, type WalOptions } from '../wal/wal.ts';
 import { WalCorruptError } from '../wal/wal-error.ts';
 import { claimWal } from '../wal/wal-owner.ts';
@@ -66,18 +64,13 @@ export interface DataDirectory extends RecoveredWal {
    */
   readonly installedAhead: boolean;
   /**
-   * Writes a snapshot from another member beside the store, checks it and opens it. Rejects with SnapshotCorruptError,
-   * SnapshotRejectedError, DataDirectoryError (another format), or an error of `chunks` or of the disk, and leaves
-   * nothing behind then.
+   * Writes a state beside the store and opens it: a snapshot from another member, or from a file. Rejects with
+   * SnapshotRejectedError, or with an error of `fill` or of the disk, and leaves nothing behind then.
    *
    * To install it, call activate(), then wal.resetTo(its position). Write nothing before that is done. Then close the
    * old backend and call removeReplaced().
    */
-  stageSnapshot(chunks: AsyncIterable<Bytes>): Promise<StagedSnapshot>;
-  /** The same snapshot as files, of the store that is in use now. See snapshot-files.ts. */
-  pack(backend: DurableBackend, index: IndexFile): Promise<PackedState | undefined>;
-  /** The same for a state that comes from another program. */
-  stageImport(state: ImportedState): Promise<StagedSnapshot>;
+  stage(fill: FillStore): Promise<StagedSnapshot>;
   /** Removes the store that was replaced, which must be closed. The next start does it otherwise. */
   removeReplaced(): Promise<void>;
   /** The restore is complete. */
@@ -111,11 +104,9 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
     return {
       backend,
       indexFile,
-      pack: (state, index) => packState(disk, state, index),
       ...log,
       paths: { 'write-ahead log': walPath, store: path },
-      stageSnapshot: (chunks) => store.stage(chunks),
-      stageImport: (state) => store.stageImport(state),
+      stage: (fill) => store.stage(fill),
       removeReplaced: () => store.removeOthers(),
       restored: () => restored(disk, member, FORMAT),
     };

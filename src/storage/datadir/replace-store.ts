@@ -16,13 +16,14 @@ import type { Bytes } from '../../base/index.ts';
 import type { WalMetadata } from '../../codec/index.ts';
 import type { Position } from '../../raft/index.ts';
 import type { DurableBackend } from '../backend/backend.ts';
+import type { FillStore } from '../backend/record-sink.ts';
 import { type RecoveredWal, Wal } from '../wal/wal.ts';
 import type { DataDirectoryOptions } from './data-directory.ts';
 import { type StagedSnapshot, StoreDirectory } from './store-directory.ts';
 
 export interface ReplacementSource {
   /** The whole state of another member of the cluster. */
-  readonly fetch: (own: WalMetadata) => AsyncIterable<Bytes>;
+  readonly fetch: (own: WalMetadata) => FillStore;
   /** Raft's configuration in a state, in the form of the log's mark. */
   readonly confState: (state: DurableBackend) => Bytes;
 }

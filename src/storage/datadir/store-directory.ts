@@ -19,7 +19,7 @@
  * ahead of its log. Without it, the log has lost its end.
  */
 
-import { type Bytes, bytesOf, crc32c, EMPTY_BYTES } from '../../base/index.ts';
+import { type Bytes, bytesOf, crc32c } from '../../base/index.ts';
 import type { Position } from '../../raft/index.ts';
 import {
   BackendCorruptError,
@@ -29,10 +29,8 @@ import {
 } from '../backend/backend.ts';
 import type { OrderedTable, Tables } from '../backend/ordered-table.ts';
 import { RecordBackend } from '../backend/record-backend.ts';
-import { SUMMARY_KEY } from '../backend/record-encoding.ts';
+import { type FillStore, writeStore } from '../backend/record-sink.ts';
 import type { Disk } from '../disk/disk.ts';
-import { isPacked, unpackState } from '../snapshot-files.ts';
-import { type ImportedState, importRows, type StateRows, snapshotRows } from '../snapshot-rows.ts';
 import { IndexFile } from './index-file.ts';
 
 /** Snapshots that are being staged, or are staged and neither activated nor discarded. */
@@ -46,7 +44,7 @@ const FILE_BYTES_MAX = 200;
 export interface StagedSnapshot {
   /** Open for reading. It is the member's store once it is activated. */
   readonly backend: DurableBackend;
-  /** The place of its saved index. It may have come with the snapshot. */
+  /** Where its index is saved. */
   readonly indexFile: IndexFile;
   /**
    * Makes this the store that the next start opens; durable when it resolves. The old store stays open for reading and
@@ -129,58 +127,23 @@ export class StoreDirectory {
   }
 
   /**
-   * Writes a snapshot into a new directory and opens it. Rejects with SnapshotCorruptError, SnapshotRejectedError,
-   * DataDirectoryError (another format), or an error of `chunks` or of the disk, and leaves nothing behind then.
+   * Writes a state into a new directory, makes it durable and opens it. Rejects with SnapshotRejectedError, or with an
+   * error of `fill` or of the disk, and leaves nothing behind then.
    */
-  stage(chunks: AsyncIterable<Bytes>): Promise<StagedSnapshot> {
-    return this.#stage(async (path) => {
-      const iterator = chunks[Symbol.asyncIterator]();
-      try {
-        const { value: first = EMPTY_BYTES } = (await iterator.next()) as { readonly value?: Bytes };
-        const rest = { [Symbol.asyncIterator]: () => iterator };
-        if (isPacked(first)) return await this.#unpack(path, rest);
-        const table = await this.#options.tables.open(path);
-        return await closedIfBad(table, () => this.#fill(table, snapshotRows(joined(first, rest))));
-      } finally {
-        await iterator.return?.();
-      }
-    });
-  }
-
-  async #unpack(path: string, chunks: AsyncIterable<Bytes>): Promise<OrderedTable> {
-    const { disk, tables, backend } = this.#options;
-    const syncSeconds = await unpackState(chunks, disk, path);
-    backend.onStagedSync?.(syncSeconds);
-    const table = await tables.open(path);
-    // After LevelDB has changed some names, too.
-    return closedIfBad(table, async () => {
-      await disk.syncDirectory(path);
-      return table;
-    });
-  }
-
-  /** The same for a state that comes from another program. */
-  stageImport(state: ImportedState): Promise<StagedSnapshot> {
-    return this.#stage(async (path) => {
-      const { tables } = this.#options;
-      if (tables.load === undefined) throw new Error('these tables cannot be loaded');
-      await tables.load(path, (rows) => importRows(state, rows));
-      return tables.open(path);
-    });
-  }
-
-  /** `make` makes the table in a new directory and opens it. */
-  async #stage(make: (path: string) => Promise<OrderedTable>): Promise<StagedSnapshot> {
+  async stage(fill: FillStore): Promise<StagedSnapshot> {
     if (this.#staged.size >= SNAPSHOTS_STAGED_MAX) {
       throw new SnapshotRejectedError(`${SNAPSHOTS_STAGED_MAX} snapshots are being received already`);
     }
-    const { disk, member } = this.#options;
+    const { disk, member, tables } = this.#options;
     const name = `${FIRST}-${++this.#number}`;
     const path = `${member}/${name}`;
     this.#staged.add(name);
     try {
       await disk.makeDirectory(path);
-      const backend = await closedIfBad(await make(path), (table) => this.#opened(table, name));
+      const backend = await closedIfBad(await tables.open(path), async (table) => {
+        await this.#fill(table, fill);
+        return await this.#opened(table, name);
+      });
       const indexFile = new IndexFile(disk, path);
       let mayBeInUse = false;
       return {
@@ -219,19 +182,11 @@ export class StoreDirectory {
     for (const name of others) await tables.remove(`${member}/${name}`);
   }
 
-  async #fill(table: OrderedTable, { rows, summary }: StateRows): Promise<OrderedTable> {
-    for await (const some of rows) {
-      const batch = table.batch();
-      for (const [key, value] of some) batch.put(key, value);
-      await batch.write();
-    }
-    const last = table.batch();
-    last.put(SUMMARY_KEY, summary());
-    await last.write();
+  async #fill(table: OrderedTable, fill: FillStore): Promise<void> {
+    await writeStore(table, fill);
     const begun = performance.now();
     await table.flush();
     this.#options.backend.onStagedSync?.((performance.now() - begun) / 1000);
-    return table;
   }
 
   #opened(table: OrderedTable, name: string): Promise<DurableBackend> {
@@ -271,11 +226,6 @@ export class StoreDirectory {
       this.#staged.delete(name);
     }
   }
-}
-
-async function* joined(first: Bytes, rest: AsyncIterable<Bytes>): AsyncIterable<Bytes> {
-  yield first;
-  yield* rest;
 }
 
 async function closedIfBad<T>(table: OrderedTable, use: (table: OrderedTable) => Promise<T>): Promise<T> {

@@ -145,6 +145,8 @@ export class NodeDisk implements Disk {
   }
 
   async syncDirectory(directory: string): Promise<void> {
+    // Windows rejects the fsync of a directory with EPERM. NTFS journals changes of names by itself.
+    if (process.platform === 'win32') return;
     const fd = await openFile(directory, 'r');
     try {
       await fileSync(fd);
