@@ -50,7 +50,7 @@ function deleteAll(index: number): Entry {
   return entryOf(index, 'deleteRange', etcdserverpb.DeleteRangeRequest.encode(request).finish());
 }
 
-/** An applier on a table in memory, which a test takes from turn to turn. */
+/** An applier on a table in memory, which a test advances one event-loop iteration at a time. */
 class Bench {
   readonly clock: SimulatedClock;
   readonly settled: number[] = [];
@@ -103,7 +103,7 @@ class Bench {
     return bench;
   }
 
-  async turns(count: number): Promise<void> {
+  async iterations(count: number): Promise<void> {
     for (let i = 0; i < count; i++) {
       this.clock.advance(1);
       await turn();
@@ -120,28 +120,28 @@ const UNREADABLE: Uint8Array = Uint8Array.of(0x0a, 1, 1);
 
 const KEYS = 9 * KEYS_PER_STEP;
 
-/** After so many turns these are there. */
+/** Runs so many event-loop iterations. */
 const FILLED_TURNS = 12;
 
 const ALL = rangeOperation('k', 'l', { serializable: true, countOnly: true });
 
-test('a delete of many keys is applied in steps; reads, compactions and watchers go on until it is done', async () => {
+test('a delete of many keys is applied in steps; reads, compactions and watchers continue until it is done', async () => {
   const bench = await Bench.open();
   bench.applier.committed([fill(1, KEYS)]);
-  await bench.turns(FILLED_TURNS);
+  await bench.iterations(FILLED_TURNS);
   const rows = bench.table.keys().length;
   bench.applier.committed([put(2), deleteAll(3), put(4)]);
-  await bench.turns(2);
+  await bench.iterations(2);
   for (let i = 0; i < 3; i++) {
     expect(bench.keys).toBe(KEYS);
     expect([bench.applier.index, bench.state.currentRevision]).toEqual([2, 3]);
     expect(bench.settled).toEqual([1, 2]);
     // As a slice of a compaction does: what it has removed waits with the rest.
     bench.applier.commit();
-    await bench.turns(1);
+    await bench.iterations(1);
     expect(bench.table.keys()).toHaveLength(rows + 1);
   }
-  await bench.turns(10);
+  await bench.iterations(10);
   expect(bench.keys).toBe(0);
   expect(bench.settled).toEqual([1, 2, 3, 4]);
   expect(bench.table.keys()).toHaveLength(rows + 1 + KEYS + 1);
@@ -152,11 +152,11 @@ test('a delete of many keys is applied in steps; reads, compactions and watchers
 test('amid a delete the store can be made durable, and handed to another member, as it was before', async () => {
   const bench = await Bench.open(new MemoryTable(), true);
   bench.applier.committed([fill(1, KEYS), put(2), deleteAll(3)]);
-  await bench.turns(FILLED_TURNS + 2);
+  await bench.iterations(FILLED_TURNS + 2);
   const durable = bench.backend.checkpoint();
   const taken = bench.backend.snapshot();
   bench.applier.stop();
-  await bench.turns(5);
+  await bench.iterations(5);
   expect(await durable).toMatchObject({ index: 2 });
   const snapshot = await taken;
   expect(snapshot.applied.index).toBe(2);
@@ -168,13 +168,13 @@ test('amid a delete the store can be made durable, and handed to another member,
 test('a note that is made while a transaction is planned does not wait for the end of it', async () => {
   const bench = await Bench.open(new MemoryTable(), true);
   bench.applier.committed([fill(1, KEYS), put(2), compareAndDeleteAll(3)]);
-  await bench.turns(FILLED_TURNS + 2);
+  await bench.iterations(FILLED_TURNS + 2);
   bench.backend.putNote('index', bytesOf('crc'));
   const { count } = bench.backend.totals;
-  while (bench.backend.totals.count === count) await bench.turns(1);
+  while (bench.backend.totals.count === count) await bench.iterations(1);
   const durable = bench.backend.checkpoint();
   bench.applier.stop();
-  await bench.turns(5);
+  await bench.iterations(5);
   expect(await durable).toMatchObject({ index: 2 });
   expect(bench.backend.getNote('index')).toEqual(bytesOf('crc'));
   expect(bench.applier.index).toBe(2);
@@ -185,70 +185,70 @@ test('a snapshot that replaces the state during a delete replaces the delete, to
   const [bench, other] = [await Bench.open(), await Bench.open()];
   for (const each of [bench, other]) each.applier.committed([fill(1, KEYS)]);
   other.applier.committed([deleteAll(2), put(3)]);
-  await other.turns(2 * FILLED_TURNS);
-  await bench.turns(FILLED_TURNS);
+  await other.iterations(2 * FILLED_TURNS);
+  await bench.iterations(FILLED_TURNS);
   bench.applier.committed([deleteAll(2), put(3), put(4), fill(5, 1)]);
-  await bench.turns(3);
+  await bench.iterations(3);
   const old = bench.state.replace(other.state);
   bench.applier.replaced({ index: 3, term: 1 });
   await old.close();
-  await bench.turns(20);
+  await bench.iterations(20);
   expect(bench.failures).toEqual([]);
   expect(bench.settled).toEqual([1, 4, 5]);
   expect([bench.applier.index, bench.state.currentRevision, bench.keys]).toEqual([5, 6, 1]);
 });
 
-test('waiting for room in a full store ends when a snapshot replaces it', async () => {
+test('waiting for a full store ends when a snapshot replaces it', async () => {
   const [bench, other] = [await Bench.open(new MemoryTable(), true), await Bench.open()];
   bench.table.failWrites(Object.assign(new Error('no space left on device'), { code: 'ENOSPC' }));
   const entries = Array.from({ length: 20 }, (_, i) => put(i + 1, 1_000_000));
   for (const each of [bench, other]) {
     each.applier.committed(entries);
-    await each.turns(5);
+    await each.iterations(5);
     each.applier.committed([put(21)]);
-    await each.turns(5);
+    await each.iterations(5);
   }
   expect([bench.applier.index, other.applier.index]).toEqual([20, 21]);
   const old = bench.state.replace(other.state);
   bench.applier.replaced({ index: 21, term: 1 });
-  await Promise.all([old.close(), bench.turns(20)]);
+  await Promise.all([old.close(), bench.iterations(20)]);
   bench.applier.committed([put(22)]);
-  await bench.turns(20);
+  await bench.iterations(20);
   expect([bench.applier.index, bench.failures]).toEqual([22, []]);
 });
 
 test('a member that stops during a delete repeats it after its start', async () => {
   const bench = await Bench.open();
   bench.applier.committed([fill(1, KEYS), put(2)]);
-  await bench.turns(FILLED_TURNS);
+  await bench.iterations(FILLED_TURNS);
   bench.applier.committed([deleteAll(3)]);
-  await bench.turns(3);
+  await bench.iterations(3);
   bench.applier.stop();
   await bench.backend.close();
-  await bench.turns(20);
+  await bench.iterations(20);
   expect(bench.failures).toEqual([]);
   expect(bench.settled).toEqual([1, 2]);
   const again = await Bench.open(bench.table);
   expect([again.applier.index, again.keys]).toEqual([2, KEYS]);
   again.applier.committed([deleteAll(3), put(4)]);
-  await again.turns(20);
+  await again.iterations(20);
   expect([again.applier.index, again.state.currentRevision, again.keys]).toEqual([4, 5, 0]);
 });
 
-test('the next entry is applied after all watchers have been told of the last one', async () => {
+test('the next entry is applied after all watchers were notified of the last one', async () => {
   const bench = await Bench.open();
-  const told: number[] = [];
+  const received: number[] = [];
   let allNotified: (() => void) | undefined;
-  bench.watchers.notify = (revision) => told.push(revision) !== 2;
+  bench.watchers.notify = (revision) => received.push(revision) !== 2;
   bench.watchers.afterNotified = (done) => void (allNotified = done);
   bench.applier.committed([put(1), put(2), put(3), put(4)]);
-  await bench.turns(3);
-  expect(told).toEqual([2, 3]);
-  // Writes are answered before all watchers have been told.
+  await bench.iterations(3);
+  expect(received).toEqual([2, 3]);
+  // Writes get their responses before all watchers are notified.
   expect(bench.settled).toEqual([1, 2]);
   allNotified?.();
-  await bench.turns(3);
-  expect(told).toEqual([2, 3, 4, 5]);
+  await bench.iterations(3);
+  expect(received).toEqual([2, 3, 4, 5]);
   expect(bench.settled).toEqual([1, 2, 3, 4]);
 });
 
@@ -258,36 +258,36 @@ test('with failpoints a batch ends early only before an entry for which one fire
   let reached = 0;
   bench.failpoints.reach = () => (++reached === 4 ? Promise.resolve(undefined) : undefined);
   bench.applier.committed([1, 2, 3, 4, 5].map((index) => put(index)));
-  await bench.turns(3);
+  await bench.iterations(3);
   expect([commit.mock.calls.map(([{ index }]) => index), reached]).toEqual([[3, 5], 5]);
 });
 
 test('a long entry waits between its steps while the backend is behind', async () => {
   const bench = await Bench.open();
   bench.applier.committed([put(1), fill(2, 2 * KEYS_PER_STEP)]);
-  await bench.turns(20);
+  await bench.iterations(20);
   const written = signal();
   vi.spyOn(bench.backend, 'pressure').mockReturnValueOnce(written.promise);
   bench.applier.committed([deleteAll(3)]);
-  await bench.turns(20);
+  await bench.iterations(20);
   expect(bench.applier.index).toBe(2);
   written.resolve();
-  await bench.turns(20);
+  await bench.iterations(20);
   expect(bench.applier.index).toBe(3);
 });
 
-test('a long entry begins after all watchers have been told of the entries before it', async () => {
+test('a long entry begins after all watchers were notified of the entries before it', async () => {
   const bench = await Bench.open();
   bench.applier.committed([put(1), fill(2, 2 * KEYS_PER_STEP)]);
-  await bench.turns(20);
+  await bench.iterations(20);
   let allNotified: (() => void) | undefined;
   bench.watchers.notify = () => bench.applier.index !== 3;
   bench.watchers.afterNotified = (done) => void (allNotified = done);
   bench.applier.committed([put(3), deleteAll(4)]);
-  await bench.turns(20);
+  await bench.iterations(20);
   expect(bench.applier.index).toBe(3);
   allNotified?.();
-  await bench.turns(20);
+  await bench.iterations(20);
   expect(bench.applier.index).toBe(4);
 });
 
@@ -298,10 +298,10 @@ test('the next slice waits while too many events are still to be sent', async ()
   bench.pace.onceSent = (done) => void (sent = done);
   bench.applier.committed([put(1)]);
   bench.applier.committed([put(2)]);
-  await bench.turns(3);
+  await bench.iterations(3);
   expect(bench.settled).toEqual([1]);
   sent?.();
-  await bench.turns(3);
+  await bench.iterations(3);
   expect(bench.settled).toEqual([1, 2]);
 });
 
@@ -310,7 +310,7 @@ test('the pace hears how far the applier is behind', async () => {
   const asked = vi.spyOn(bench.pace, 'shouldWait');
   bench.watchers.notify = (revision) => revision !== 3;
   bench.applier.committed([put(1), put(2), put(3), put(4), put(5)]);
-  await bench.turns(3);
+  await bench.iterations(3);
   expect(asked.mock.calls).toEqual([
     [2, 5],
     [5, 5],
@@ -320,7 +320,7 @@ test('the pace hears how far the applier is behind', async () => {
 test('an entry with an unreadable request is skipped, because it would end every member', async () => {
   const bench = await Bench.open();
   bench.applier.committed([put(1), entryOf(2, 'alarm', UNREADABLE), put(3)]);
-  await bench.turns(2);
+  await bench.iterations(2);
   expect(bench.failures).toEqual([]);
   expect([bench.applier.index, bench.state.currentRevision]).toEqual([3, 3]);
   expect(bench.settled).toEqual([1, 3]);

@@ -83,7 +83,7 @@ const checks = (count: number): void => {
   for (let i = 0; i < count; i++) clock.advance(ELECTION_MS);
 };
 
-test('a stream ends after a time without a leader, and its handler is told', () => {
+test('a stream ends after a time without a leader, and its handler is notified', () => {
   const fake = new Fake();
   checks(10);
   hasLeader = false;
@@ -96,7 +96,7 @@ test('a stream ends after a time without a leader, and its handler is told', () 
   expect(fake.cancellations).toBe(1);
 });
 
-test('the handler is told of any end of the stream, after which it is forgotten', () => {
+test('the handler is notified of any end of the stream, after which it is forgotten', () => {
   const fake = new Fake();
   let ends = 0;
   fake.seen.onEnded(() => ends++);
@@ -157,7 +157,7 @@ test('only streams that require a leader are bound to one', () => {
     watchable: new WatchableStore(new FakeHistory(), clock),
   });
   const method = methods.get('/etcdserverpb.Watch/Watch');
-  if (method?.kind !== 'duplex') throw new Error('Watch is a conversation');
+  if (method?.kind !== 'duplex') throw new Error('Watch is a bidirectional stream');
   const ended = ['true', 'false'].map((wants) => {
     const statuses: (CallStatus | undefined)[] = [];
     const ignored = (): undefined => undefined;

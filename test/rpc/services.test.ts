@@ -72,8 +72,8 @@ interface MessageClass {
   decode(bytes: Uint8Array): { toJSON(): unknown };
 }
 
-/** Calls a unary method and gives its answer as JSON. */
-async function ask(
+/** Calls a unary method and gives its response as JSON. */
+async function send(
   { methods }: Setup,
   name: string,
   [requestClass, responseClass]: readonly [MessageClass, MessageClass],
@@ -83,8 +83,8 @@ async function ask(
   const method = methods.get(name);
   if (method?.kind !== 'unary') throw new Error(`${name} is not unary`);
   // A handler may throw or reject: for the caller it is one.
-  const answer = await (async () => method.handler(requestClass.encode(request).finish(), context))();
-  return responseClass.decode(joined(await collected(answer))).toJSON();
+  const response = await (async () => method.handler(requestClass.encode(request).finish(), context))();
+  return responseClass.decode(joined(await collected(response))).toJSON();
 }
 
 const RANGE = [pb.RangeRequest, pb.RangeResponse] as const;
@@ -96,30 +96,30 @@ const ALARM = [pb.AlarmRequest, pb.AlarmResponse] as const;
 
 const key = Buffer.from('k');
 const pair = (name: string): Uint8Array => mvccpb.KeyValue.encode({ key: Buffer.from(name) }).finish();
-const refused = (code: ErrorCode): RequestError => new RequestError(code);
+const rejected = (code: ErrorCode): RequestError => new RequestError(code);
 const applied =
   (result: (Outcome & { ok: true })['result']): (() => Promise<Outcome>) =>
   async () => ({ ok: true, result });
 
 test('a range waits for the read index, a serializable one does not', async () => {
   const it = setup();
-  expect(await ask(it, `${KV}Range`, RANGE, { key })).toEqual({ header: HEADER });
+  expect(await send(it, `${KV}Range`, RANGE, { key })).toEqual({ header: HEADER });
   expect(it.member.asked).toEqual(['readIndex', 'range']);
-  await ask(it, `${KV}Range`, RANGE, { key, serializable: true });
+  await send(it, `${KV}Range`, RANGE, { key, serializable: true });
   expect(it.member.asked).toEqual(['readIndex', 'range', 'range']);
 });
 
 test('a range fails if the read index fails', async () => {
   const it = setup();
-  it.member.read = () => Promise.reject(refused('timeout'));
-  await expect(ask(it, `${KV}Range`, RANGE, { key })).rejects.toThrow(refused('timeout'));
+  it.member.read = () => Promise.reject(rejected('timeout'));
+  await expect(send(it, `${KV}Range`, RANGE, { key })).rejects.toThrow(rejected('timeout'));
   expect(it.member.asked).toEqual(['readIndex']);
 });
 
 test('the header has the revision of the range', async () => {
   const it = setup();
   it.member.ranges = () => ({ kind: 'range', kvs: [pair('k')], more: true, count: 9, revision: 5 });
-  expect(await ask(it, `${KV}Range`, RANGE, { key })).toEqual({
+  expect(await send(it, `${KV}Range`, RANGE, { key })).toEqual({
     header: { ...HEADER, revision: '5' },
     kvs: [{ key: 'aw==' }],
     more: true,
@@ -127,19 +127,19 @@ test('the header has the revision of the range', async () => {
   });
 });
 
-test('an answer too large for one step is the same', async () => {
+test('a response too large for one step is the same', async () => {
   const it = setup();
   const kvs = Array.from({ length: 12_001 }, (_, i) => pair(`key ${i}`));
   it.member.ranges = () => ({ kind: 'range', kvs, more: false, count: kvs.length, revision: 7 });
-  const answer = (await ask(it, `${KV}Range`, RANGE, { key })) as { kvs: { key: string }[] };
-  expect(answer.kvs.map((kv) => Buffer.from(kv.key, 'base64').toString())).toEqual(kvs.map((_, i) => `key ${i}`));
+  const response = (await send(it, `${KV}Range`, RANGE, { key })) as { kvs: { key: string }[] };
+  expect(response.kvs.map((kv) => Buffer.from(kv.key, 'base64').toString())).toEqual(kvs.map((_, i) => `key ${i}`));
 });
 
 test('a write is logged with its original bytes', async () => {
   const it = setup();
   it.member.outcome = applied(lazyResult({ kind: 'put', prevKv: pair('k'), revision: 8 }));
   const request = { key, value: Buffer.from('v'), prev_kv: true };
-  expect(await ask(it, `${KV}Put`, PUT, request)).toEqual({
+  expect(await send(it, `${KV}Put`, PUT, request)).toEqual({
     header: { ...HEADER, revision: '8' },
     prev_kv: { key: 'aw==' },
   });
@@ -153,20 +153,20 @@ test('deletes, transactions and compactions return the result of applying them',
   it.member.outcome = applied(
     lazyResult({ kind: 'deleteRange', deleted: 2, prevKvs: [pair('a'), pair('b')], revision: 9 }),
   );
-  expect(await ask(it, `${KV}DeleteRange`, DELETE, { key })).toEqual({
+  expect(await send(it, `${KV}DeleteRange`, DELETE, { key })).toEqual({
     header: { ...HEADER, revision: '9' },
     deleted: '2',
     prev_kvs: [{ key: 'YQ==' }, { key: 'Yg==' }],
   });
   const inner = { kind: 'put' as const, previous: undefined, revision: 10 };
   it.member.outcome = applied({ kind: 'txn', succeeded: true, results: [inner], revision: 10 });
-  expect(await ask(it, `${KV}Txn`, TXN, { success: [{ request_put: { key } }] })).toEqual({
+  expect(await send(it, `${KV}Txn`, TXN, { success: [{ request_put: { key } }] })).toEqual({
     header: { ...HEADER, revision: '10' },
     succeeded: true,
     responses: [{ response_put: { header: { revision: '10' } } }],
   });
   it.member.outcome = applied({ kind: 'compaction', revision: 10, removed: new Promise(() => {}) });
-  expect(await ask(it, `${KV}Compact`, COMPACT, { revision: 4 })).toEqual({ header: { ...HEADER, revision: '10' } });
+  expect(await send(it, `${KV}Compact`, COMPACT, { revision: 4 })).toEqual({ header: { ...HEADER, revision: '10' } });
   expect(it.member.asked).toEqual(['propose deleteRange', 'propose txn', 'propose compaction']);
 });
 
@@ -174,19 +174,19 @@ test('a physical compaction waits until the old revisions are gone', async () =>
   const it = setup();
   const removed = signal();
   it.member.outcome = applied({ kind: 'compaction', revision: 7, removed: removed.promise });
-  const heard: string[] = [];
-  const answer = ask(it, `${KV}Compact`, COMPACT, { revision: 4, physical: true }).then(() => heard.push('answered'));
+  const seen: string[] = [];
+  const response = send(it, `${KV}Compact`, COMPACT, { revision: 4, physical: true }).then(() => seen.push('served'));
   await new Promise((resolve) => setImmediate(resolve));
-  heard.push('removed');
+  seen.push('removed');
   removed.resolve();
-  await answer;
-  expect(heard).toEqual(['removed', 'answered']);
+  await response;
+  expect(seen).toEqual(['removed', 'served']);
 });
 
 test('rejections of the machine are returned', async () => {
   const it = setup();
   it.member.outcome = async () => ({ ok: false, error: 'leaseNotFound' });
-  await expect(ask(it, `${KV}Put`, PUT, { key, lease: 9 })).rejects.toThrow(refused('leaseNotFound'));
+  await expect(send(it, `${KV}Put`, PUT, { key, lease: 9 })).rejects.toThrow(rejected('leaseNotFound'));
 });
 
 test.each<[string, readonly [MessageClass, MessageClass], object, ErrorCode]>([
@@ -200,9 +200,9 @@ test.each<[string, readonly [MessageClass, MessageClass], object, ErrorCode]>([
   ['Put', PUT, { value: Buffer.alloc(1000) }, 'emptyKey'],
   ['DeleteRange', DELETE, { key: Buffer.alloc(1000) }, 'requestTooLarge'],
   ['Txn', TXN, { success: [{ request_put: { key, value: Buffer.alloc(1000) } }] }, 'requestTooLarge'],
-])('%s refuses bad requests before anybody is asked', async (name, classes, request, code) => {
+])('%s rejects bad requests before it calls the member', async (name, classes, request, code) => {
   const it = setup();
-  await expect(ask(it, KV + name, classes, request)).rejects.toThrow(refused(code));
+  await expect(send(it, KV + name, classes, request)).rejects.toThrow(rejected(code));
   expect(it.member.asked).toEqual([]);
 });
 
@@ -214,7 +214,7 @@ test('an invalid message is a ProtocolError', async () => {
   };
   const decoding = ['KV/Put', 'KV/Txn', 'Maintenance/HashKV', 'Cluster/MemberList', 'Cluster/MemberAdd'];
   for (const name of decoding) {
-    await expect(ask(it, `/etcdserverpb.${name}`, [garbage, garbage], {})).rejects.toBeInstanceOf(ProtocolError);
+    await expect(send(it, `/etcdserverpb.${name}`, [garbage, garbage], {})).rejects.toBeInstanceOf(ProtocolError);
   }
   expect(it.member.asked).toEqual([]);
 });
@@ -235,17 +235,17 @@ test.each<[string, object, string[]]>([
 ])('a transaction that %s takes the right way', async (_, request, asked) => {
   const it = setup();
   it.member.outcome = applied({ kind: 'txn', succeeded: true, results: [], revision: 8 });
-  await ask(it, `${KV}Txn`, TXN, request);
+  await send(it, `${KV}Txn`, TXN, request);
   expect(it.member.asked).toEqual(asked);
 });
 
 test('a call that requires a leader is rejected without one', async () => {
   const it = setup();
   const wants = call({ hasleader: 'true' });
-  await ask(it, `${KV}Range`, RANGE, { key }, wants);
+  await send(it, `${KV}Range`, RANGE, { key }, wants);
   it.member.now = { ...it.member.now, leader: 0n };
-  await expect(ask(it, `${KV}Range`, RANGE, { key }, wants)).rejects.toThrow(refused('noLeader'));
-  await ask(it, `${KV}Range`, RANGE, { key, serializable: true });
+  await expect(send(it, `${KV}Range`, RANGE, { key }, wants)).rejects.toThrow(rejected('noLeader'));
+  await send(it, `${KV}Range`, RANGE, { key, serializable: true });
 });
 
 // ---- RangeStream ----
@@ -389,7 +389,7 @@ test('Status has all fields', async () => {
     isLearner: true,
     alarms: [{ memberId: 5n, type: 'nospace' }],
   };
-  expect(await ask(it, `${MAINTENANCE}Status`, [pb.StatusRequest, pb.StatusResponse], {})).toEqual({
+  expect(await send(it, `${MAINTENANCE}Status`, [pb.StatusRequest, pb.StatusResponse], {})).toEqual({
     header: HEADER,
     version: '3.7.1',
     dbSize: '1000',
@@ -408,7 +408,7 @@ test('Status has all fields', async () => {
 test('HashKV, Hash and Defragment work', async () => {
   const it = setup();
   const hashKv = [pb.HashKVRequest, pb.HashKVResponse] as const;
-  expect(await ask(it, `${MAINTENANCE}HashKV`, hashKv, { revision: 6 })).toEqual({
+  expect(await send(it, `${MAINTENANCE}HashKV`, hashKv, { revision: 6 })).toEqual({
     header: HEADER,
     hash: 42,
     compact_revision: '2',
@@ -416,27 +416,27 @@ test('HashKV, Hash and Defragment work', async () => {
   });
   expect(it.member.asked).toEqual(['hashKv 6']);
   const hash = [pb.HashRequest, pb.HashResponse] as const;
-  expect(await ask(it, `${MAINTENANCE}Hash`, hash, {})).toEqual({ header: HEADER, hash: 42 });
+  expect(await send(it, `${MAINTENANCE}Hash`, hash, {})).toEqual({ header: HEADER, hash: 42 });
   const defragment = [pb.DefragmentRequest, pb.DefragmentResponse] as const;
-  expect(await ask(it, `${MAINTENANCE}Defragment`, defragment, {})).toEqual({});
+  expect(await send(it, `${MAINTENANCE}Defragment`, defragment, {})).toEqual({});
   expect(it.member.asked.at(-1)).toBe('defragment');
 });
 
 test('alarms go through the log', async () => {
   const it = setup();
   it.member.outcome = applied({ kind: 'alarm', alarms: [{ memberId: 5n, type: 'corrupt' }], revision: 7 });
-  expect(await ask(it, `${MAINTENANCE}Alarm`, ALARM, {})).toEqual({
+  expect(await send(it, `${MAINTENANCE}Alarm`, ALARM, {})).toEqual({
     header: HEADER,
     alarms: [{ memberID: '5', alarm: 'CORRUPT' }],
   });
   expect(it.member.asked).toEqual(['propose alarm']);
 });
 
-test('MemberList lists the members, linearizably if asked', async () => {
+test('MemberList lists the members, linearizably on request', async () => {
   const it = setup();
   const memberList = [pb.MemberListRequest, pb.MemberListResponse] as const;
   const { revision: _, ...header } = HEADER;
-  expect(await ask(it, '/etcdserverpb.Cluster/MemberList', memberList, { linearizable: true })).toMatchObject({
+  expect(await send(it, '/etcdserverpb.Cluster/MemberList', memberList, { linearizable: true })).toMatchObject({
     header,
     members: [
       {
@@ -447,23 +447,23 @@ test('MemberList lists the members, linearizably if asked', async () => {
       },
     ],
   });
-  await ask(it, '/etcdserverpb.Cluster/MemberList', memberList, {});
+  await send(it, '/etcdserverpb.Cluster/MemberList', memberList, {});
   expect(it.member.asked).toEqual(['readIndex']);
 });
 
 const CLUSTER = '/etcdserverpb.Cluster/Member';
 const BIG_ID = '16045690984833335023';
 
-test('changes of membership are asked of the member, and answered with all members', async () => {
+test('changes of membership go to the member, and the response lists all members', async () => {
   const it = setup();
   const peerURLs = ['http://10.0.0.4:2380'];
   const add = [pb.MemberAddRequest, pb.MemberAddResponse] as const;
-  const added = await ask(it, `${CLUSTER}Add`, add, { peerURLs, isLearner: true });
+  const added = await send(it, `${CLUSTER}Add`, add, { peerURLs, isLearner: true });
   expect(added).toMatchObject({ member: { ID: '9', peerURLs, isLearner: true }, members: [{ name: 'default' }] });
-  await ask(it, `${CLUSTER}Remove`, [pb.MemberRemoveRequest, pb.MemberRemoveResponse], { ID: BIG_ID });
-  await ask(it, `${CLUSTER}Promote`, [pb.MemberPromoteRequest, pb.MemberPromoteResponse], { ID: '9' });
-  await ask(it, `${CLUSTER}Update`, [pb.MemberUpdateRequest, pb.MemberUpdateResponse], { ID: '9', peerURLs });
-  await ask(it, `${MAINTENANCE}MoveLeader`, [pb.MoveLeaderRequest, pb.MoveLeaderResponse], { targetID: BIG_ID });
+  await send(it, `${CLUSTER}Remove`, [pb.MemberRemoveRequest, pb.MemberRemoveResponse], { ID: BIG_ID });
+  await send(it, `${CLUSTER}Promote`, [pb.MemberPromoteRequest, pb.MemberPromoteResponse], { ID: '9' });
+  await send(it, `${CLUSTER}Update`, [pb.MemberUpdateRequest, pb.MemberUpdateResponse], { ID: '9', peerURLs });
+  await send(it, `${MAINTENANCE}MoveLeader`, [pb.MoveLeaderRequest, pb.MoveLeaderResponse], { targetID: BIG_ID });
   expect(it.member.asked).toEqual([
     'add http://10.0.0.4:2380 learner',
     `remove ${BIG_ID}`,
@@ -474,11 +474,11 @@ test('changes of membership are asked of the member, and answered with all membe
 });
 
 test.each([[[]], [['nothing']], [['http://host']], [['http://host:1/path']], [['ftp://host:1']], [['http://a:1', '']]])(
-  'peer URLs that are none are refused: %j',
+  'invalid peer URLs are rejected: %j',
   async (peerURLs) => {
     const it = setup();
     const add = [pb.MemberAddRequest, pb.MemberAddResponse] as const;
-    await expect(ask(it, `${CLUSTER}Add`, add, { peerURLs })).rejects.toThrow(refused('badMemberUrls'));
+    await expect(send(it, `${CLUSTER}Add`, add, { peerURLs })).rejects.toThrow(rejected('badMemberUrls'));
     expect(it.member.asked).toEqual([]);
   },
 );
@@ -487,16 +487,16 @@ test('the reason of a rejected change is returned', async () => {
   const it = setup();
   it.member.change = () => Promise.reject(new RequestError('memberNotFound'));
   const remove = [pb.MemberRemoveRequest, pb.MemberRemoveResponse] as const;
-  await expect(ask(it, `${CLUSTER}Remove`, remove, { ID: 1 })).rejects.toThrow(refused('memberNotFound'));
+  await expect(send(it, `${CLUSTER}Remove`, remove, { ID: 1 })).rejects.toThrow(rejected('memberNotFound'));
 });
 
 test('a learner serves serializable ranges and its status, and nothing else', async () => {
   const it = setup();
   it.member.now = { ...it.member.now, isLearner: true };
-  await ask(it, `${KV}Range`, RANGE, { key, serializable: true });
-  await expect(ask(it, `${KV}Range`, RANGE, { key })).rejects.toThrow(refused('notSupportedForLearner'));
-  await expect(ask(it, `${KV}Put`, PUT, { key })).rejects.toThrow(refused('notSupportedForLearner'));
-  await ask(it, `${MAINTENANCE}Status`, [pb.StatusRequest, pb.StatusResponse], {});
+  await send(it, `${KV}Range`, RANGE, { key, serializable: true });
+  await expect(send(it, `${KV}Range`, RANGE, { key })).rejects.toThrow(rejected('notSupportedForLearner'));
+  await expect(send(it, `${KV}Put`, PUT, { key })).rejects.toThrow(rejected('notSupportedForLearner'));
+  await send(it, `${MAINTENANCE}Status`, [pb.StatusRequest, pb.StatusResponse], {});
   expect(it.member.asked).toEqual(['range']);
 });
 
@@ -508,10 +508,10 @@ const HEALTH = [HealthCheckRequest, HealthCheckResponse] as const;
 test('Check knows the server as a whole and nothing else', async () => {
   const it = setup();
   const check = '/grpc.health.v1.Health/Check';
-  expect(await ask(it, check, HEALTH, {})).toEqual({ status: 'SERVING' });
+  expect(await send(it, check, HEALTH, {})).toEqual({ status: 'SERVING' });
   it.serving.set(false);
-  expect(await ask(it, check, HEALTH, {})).toEqual({ status: 'NOT_SERVING' });
-  await expect(ask(it, check, HEALTH, { service: 'x' })).rejects.toMatchObject({
+  expect(await send(it, check, HEALTH, {})).toEqual({ status: 'NOT_SERVING' });
+  await expect(send(it, check, HEALTH, { service: 'x' })).rejects.toMatchObject({
     status: Status.notFound,
     message: 'unknown service',
   });

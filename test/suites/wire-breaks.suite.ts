@@ -30,16 +30,16 @@ export function wireBreaksSuite(name: string, makeServer: MakeServer): void {
     test.each([
       ['that is too large', Buffer.of(0, 0x7f, 0, 0, 0), Status.resourceExhausted],
       ['that says that it is compressed, and is not,', Buffer.of(1, 0, 0, 0, 1, 42), Status.internal],
-    ])('a conversation with a message %s: its handler is told, once', async (_, broken, code) => {
-      const told: string[] = [];
+    ])('a bidirectional stream with a message %s: its handler is notified, once', async (_, broken, code) => {
+      const received: string[] = [];
       const over = signal();
       const running = await fixture.serve({
         [METHOD]: echo,
         [OTHER]: duplex((stream, call) => {
-          call.onCancelled(() => told.push('cancelled'));
+          call.onCancelled(() => received.push('cancelled'));
           call.onEnded(() => over.resolve());
           stream.onMessage((message) => void stream.write(message));
-          stream.onHalfClose(() => told.push('half-closed'));
+          stream.onHalfClose(() => received.push('half-closed'));
         }),
       });
       const session = http2.connect(`http://127.0.0.1:${running.port}`);
@@ -59,15 +59,15 @@ export function wireBreaksSuite(name: string, makeServer: MakeServer): void {
       const [headers] = (await trailers) as [http2.IncomingHttpHeaders];
       await over.promise;
       await expectServing(running);
-      expect({ told, code: Number(headers['grpc-status']) }).toEqual({ told: ['cancelled'], code });
+      expect({ received, code: Number(headers['grpc-status']) }).toEqual({ received: ['cancelled'], code });
     });
 
-    test('after an error of a listener every part of the conversation is told', async () => {
-      const told = signal();
+    test('after an error of a listener every part of the stream is notified', async () => {
+      const received = signal();
       const running = await fixture.serve({
         [METHOD]: echo,
         [OTHER]: duplex((stream, call) => {
-          call.onCancelled(() => told.resolve());
+          call.onCancelled(() => received.resolve());
           stream.onMessage(() => {
             throw new Error('a bug');
           });
@@ -76,7 +76,7 @@ export function wireBreaksSuite(name: string, makeServer: MakeServer): void {
       const call = running.client.duplex(OTHER);
       call.write(bytes('x'));
       expect((await answerOf(call)).code).toBe(Status.internal);
-      await told.promise;
+      await received.promise;
       await expectServing(running);
     });
 

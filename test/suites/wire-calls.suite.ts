@@ -28,30 +28,30 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
   afterEach(() => fixture.end());
 
   describe(`${name}: unary`, () => {
-    test('a request is answered', async () => {
+    test('a request is served', async () => {
       const { client } = await fixture.serve({ [METHOD]: unary((request) => bytes(`${text(request)}!`)) });
-      const answer = await client.unary(METHOD, bytes('hello'));
-      expect(answer.messages.map(text)).toEqual(['hello!']);
+      const response = await client.unary(METHOD, bytes('hello'));
+      expect(response.messages.map(text)).toEqual(['hello!']);
     });
 
-    test('an answer may be empty, and so may a request', async () => {
+    test('a response may be empty, and so may a request', async () => {
       const { client } = await fixture.serve({ [METHOD]: echo });
       expect(await client.unary(METHOD, bytes(''))).toEqual({ code: 0, message: '', messages: [bytes('')] });
     });
 
-    test('pieces of an answer are joined', async () => {
+    test('chunks of a response are joined', async () => {
       const { client } = await fixture.serve({
         [METHOD]: unary(() => [bytes('one '), bytes(''), bytes('two'), bytes(' three')]),
       });
       expect((await client.unary(METHOD, bytes(''))).messages.map(text)).toEqual(['one two three']);
     });
 
-    test('an answer may come later', async () => {
+    test('a response may come later', async () => {
       const { client } = await fixture.serve({ [METHOD]: unary(async (request) => request) });
       expect((await client.unary(METHOD, bytes('later'))).messages.map(text)).toEqual(['later']);
     });
 
-    test('a large answer arrives whole', async () => {
+    test('a large response arrives whole', async () => {
       const large = Buffer.alloc(20 * 1024 * 1024, 'large');
       const { client } = await fixture.serve({ [METHOD]: unary(() => [large, bytes('end')]) });
       const [message] = (await client.unary(METHOD, bytes(''))).messages;
@@ -141,7 +141,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
     });
 
     test.each(['rejects', 'says that it failed'])(
-      'a conversation that %s is Internal to the client, and told to us',
+      'a bidirectional stream that %s is Internal to the client, and is reported',
       async (how) => {
         const bug = new Error('a secret of ours');
         const { client, errors } = await fixture.serve({
@@ -157,7 +157,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
       },
     );
 
-    test.each(['answered', 'refused'])(
+    test.each(['served', 'rejected'])(
       'a call that is %s is so, whatever becomes of those who count it',
       async (how) => {
         const bug = new Error('cannot count');
@@ -167,12 +167,12 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
             throw bug;
           },
         });
-        const answer = unary((request) =>
-          how === 'answered' ? request : Promise.reject(new RequestError('noLeader')),
+        const response = unary((request) =>
+          how === 'served' ? request : Promise.reject(new RequestError('noLeader')),
         );
-        const { client, errors } = await fixture.serve({ [METHOD]: answer }, { observer });
+        const { client, errors } = await fixture.serve({ [METHOD]: response }, { observer });
         const { code } = await client.unary(METHOD, bytes(''), { deadlineMs: 20_000 });
-        expect(code).toBe(how === 'answered' ? Status.ok : Status.unavailable);
+        expect(code).toBe(how === 'served' ? Status.ok : Status.unavailable);
         expect(errors).toEqual([bug]);
       },
     );
@@ -209,8 +209,8 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
       metadata.add('x-two', 'a');
       metadata.add('x-two', 'b');
       metadata.set('x-bin', Buffer.from([1]));
-      const answer = await client.unary(METHOD, bytes(''), { metadata });
-      expect(JSON.parse(text(answer.messages[0]))).toEqual({
+      const response = await client.unary(METHOD, bytes(''), { metadata });
+      expect(JSON.parse(text(response.messages[0]))).toEqual({
         method: METHOD,
         one: 'first',
         two: 'a, b',
@@ -228,7 +228,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
           return new Promise(() => {});
         }),
       });
-      // Enough to get there: one that is over before tells the server nothing.
+      // Enough to get there: one that expires earlier never reaches the server.
       expect((await client.unary(METHOD, bytes(''), { deadlineMs: 1000 })).code).toBe(Status.deadlineExceeded);
       expect((await gone.promise).cancelled).toBe(true);
     });
@@ -244,11 +244,11 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
         }),
       });
       const abort = new AbortController();
-      const answer = client.unary(METHOD, bytes(''), { signal: abort.signal });
+      const response = client.unary(METHOD, bytes(''), { signal: abort.signal });
       const call = await arrived.promise;
       expect(call.cancelled).toBe(false);
       abort.abort();
-      expect((await answer).code).toBe(Status.canceled);
+      expect((await response).code).toBe(Status.canceled);
       await gone.promise;
       const again = signal();
       let isWithin = true;
@@ -272,7 +272,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
         [METHOD]: unary((request, call) => {
           const how = text(request);
           note(how, call);
-          if (how === 'refused') throw new RequestError('noLeader');
+          if (how === 'rejected') throw new RequestError('noLeader');
           return how === 'late' ? new Promise<Message>(() => {}) : request;
         }),
         [OTHER]: duplex((stream, call) => {
@@ -280,17 +280,17 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
           stream.end();
         }),
       });
-      await client.unary(METHOD, bytes('answered'));
-      await client.unary(METHOD, bytes('refused'));
+      await client.unary(METHOD, bytes('served'));
+      await client.unary(METHOD, bytes('rejected'));
       await client.unary(METHOD, bytes('late'), { deadlineMs: 1000 });
       const call = client.duplex(OTHER);
       call.end();
       await answerOf(call);
       await over.promise;
-      expect(ended.toSorted()).toEqual(['answered', 'conversation', 'late', 'refused']);
+      expect(ended.toSorted()).toEqual(['served', 'conversation', 'late', 'rejected']);
     });
 
-    test('an answered call does not count as cancelled', async () => {
+    test('a completed call does not count as cancelled', async () => {
       const calls: CallContext[] = [];
       const cancelled: string[] = [];
       const running = await fixture.serve({

@@ -78,7 +78,7 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
       await expectServing(running);
     });
 
-    test('a client that no longer answers is cut off', async () => {
+    test('a client that no longer responds is disconnected', async () => {
       const arrived = signal();
       const gone = signal();
       const { port } = await fixture.serve(
@@ -90,7 +90,7 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
         },
         { keepaliveIntervalMs: 100, keepaliveTimeoutMs: 100 },
       );
-      // A client that answers no pings, by hand: preface, settings, headers (all literals), one message.
+      // A client that acknowledges no PINGs, by hand: preface, settings, headers (all literals), one message.
       const socket = net.connect(port, '127.0.0.1');
       socket.on('error', () => {});
       fixture.atEnd(() => void socket.destroy());
@@ -158,14 +158,14 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
 
   describe(`${name}: observation`, () => {
     test('each event is observed once', async () => {
-      const told: string[] = [];
+      const received: string[] = [];
       const handled = { count: 0, wake: () => {} };
       const observer = (method: string, kind: string): MethodObserver => ({
-        started: () => told.push(`${kind} ${method} started`),
-        received: (size) => told.push(`received ${size}`),
-        sent: (size) => told.push(`sent ${size}`),
+        started: () => received.push(`${kind} ${method} started`),
+        received: (size) => received.push(`received ${size}`),
+        sent: (size) => received.push(`sent ${size}`),
         handled: (code, seconds) => {
-          told.push(`handled ${code} ${seconds >= 0 && seconds < 60}`);
+          received.push(`handled ${code} ${seconds >= 0 && seconds < 60}`);
           handled.count++;
           handled.wake();
         },
@@ -187,7 +187,7 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
         handled.wake = () => handled.count === 3 && resolve();
         handled.wake();
       });
-      expect(told).toEqual([
+      expect(received).toEqual([
         `unary ${METHOD} started`,
         'received 3',
         'sent 3',
@@ -204,7 +204,7 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
   });
 
   describe(`${name}: closing`, () => {
-    test('a call under way is answered before the connection is closed', async () => {
+    test('a call in flight is served before the connection is closed', async () => {
       const arrived = signal();
       const release = signal();
       const { client, server } = await fixture.serve({
@@ -214,15 +214,15 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
           return request;
         }),
       });
-      const answer = client.unary(METHOD, bytes('in time'));
+      const response = client.unary(METHOD, bytes('in time'));
       await arrived.promise;
       const closed = server.close(GRACE_MS);
       release.resolve();
-      expect((await answer).messages.map(text)).toEqual(['in time']);
+      expect((await response).messages.map(text)).toEqual(['in time']);
       await closed;
     });
 
-    test('a conversation ends when its requests are answered, and the client gets the reason', async () => {
+    test('a bidirectional stream ends when its requests are served, and the client gets the reason', async () => {
       const arrived = signal();
       const release = signal();
       const { client, server } = await fixture.serve({
@@ -240,19 +240,19 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
       const [asking, silent] = [client.duplex(METHOD), client.duplex(OTHER)];
       asking.write(bytes('in time'));
       silent.write(bytes('and nothing more'));
-      const answers = Promise.all([answerOf(asking), answerOf(silent)]);
+      const responses = Promise.all([answerOf(asking), answerOf(silent)]);
       await arrived.promise;
       // Longer than a test may take.
       const closed = server.close(600_000);
       release.resolve();
-      const [answered, ended] = await answers;
+      const [answered, ended] = await responses;
       expect(answered.messages.map(text)).toEqual(['in time']);
       const stopped = { code: 14, message: 'etcdserver: server stopped' };
       expect([answered, ended]).toMatchObject([stopped, stopped]);
       await closed;
     });
 
-    test('calls that do not end get the reason, and are cut off', async () => {
+    test('calls that do not end get the reason, and are disconnected', async () => {
       const arrived = signal();
       const gone = signal();
       const asked = signal();
@@ -269,12 +269,12 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
       const call = client.duplex(METHOD);
       call.write(bytes('I stay'));
       await arrived.promise;
-      const answer = answerOf(call);
+      const response = answerOf(call);
       const waiting = client.unary(OTHER, bytes('and I wait'));
       await asked.promise;
       await server.close(50);
       await gone.promise;
-      expect([await answer, await waiting]).toMatchObject([
+      expect([await response, await waiting]).toMatchObject([
         { code: 14 },
         { code: 14, message: 'etcdserver: server stopped' },
       ]);

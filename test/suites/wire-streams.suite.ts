@@ -42,9 +42,9 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
           stream.end();
         }),
       });
-      const answer = await answerOf(client.serverStream(METHOD, bytes('n')));
-      expect(answer.code).toBe(0);
-      expect(answer.messages.map(text)).toEqual(Array.from({ length: 100 }, (_, i) => `n${i}`));
+      const response = await answerOf(client.serverStream(METHOD, bytes('n')));
+      expect(response.code).toBe(0);
+      expect(response.messages.map(text)).toEqual(Array.from({ length: 100 }, (_, i) => `n${i}`));
     });
 
     test('a streamed message arrives as one, before what is written after it', async () => {
@@ -104,7 +104,7 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
       expect(await answerOf(client.serverStream(METHOD, bytes('')))).toMatchObject({ code: 0, messages: [] });
     });
 
-    test('a conversation', async () => {
+    test('a bidirectional stream', async () => {
       const { client } = await fixture.serve({
         [METHOD]: duplex((stream) => {
           stream.onMessage((message) => stream.write([bytes('re: '), message]));
@@ -138,11 +138,11 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
 
     test('a cancelled conversation does not count as half-closed', async () => {
       let gone = signal();
-      const heard: string[] = [];
+      const seen: string[] = [];
       const running = await fixture.serve({
         [METHOD]: echo,
         [OTHER]: duplex((stream, call) => {
-          stream.onHalfClose(() => heard.push('half-close'));
+          stream.onHalfClose(() => seen.push('half-close'));
           stream.onMessage(() => stream.write(bytes('here')));
           call.onCancelled(() => gone.resolve());
         }),
@@ -156,7 +156,7 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
         await gone.promise;
       }
       await expectServing(running);
-      expect(heard).toEqual([]);
+      expect(seen).toEqual([]);
     });
 
     test('a client that does not read holds the writer back, and gets everything later', async () => {
@@ -183,10 +183,10 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
       const call = client.serverStream(METHOD, bytes(''));
       // Nothing is read until somebody listens. Buffers of both ends and the socket's lie between.
       expect(await held.promise).toBeLessThan(total / 2);
-      const answer = await answerOf(call);
-      expect(answer.code).toBe(0);
-      expect(answer.messages.length).toBe(total);
-      expect(answer.messages.every((one) => one.equals(message))).toBe(true);
+      const response = await answerOf(call);
+      expect(response.code).toBe(0);
+      expect(response.messages.length).toBe(total);
+      expect(response.messages.every((one) => one.equals(message))).toBe(true);
     });
 
     test('a stuck stream does not delay others of its connection', async () => {

@@ -5,7 +5,7 @@ import { Notices } from '../../src/watch/notices.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { FakeHistory } from './fake-history.ts';
 
-test('cancelling or describing a watcher does not walk the bookmarks of others', () => {
+test('cancelling or describing a watcher does not walk the progress notifications of others', () => {
   const store = new WatchableStore(new FakeHistory(), new SimulatedClock());
   const stream = store.newWatchStream({ peer: '', user: '', readable() {} });
   const pushed = vi.spyOn(Notices.prototype, 'push');
@@ -26,15 +26,15 @@ test('cancelling or describing a watcher does not walk the bookmarks of others',
   expect([stream.take(), stream.take()].map((response) => response?.watchers[0]?.id)).toEqual([1, 100]);
 });
 
-test('bookmarks are queued, dropped and taken as in an array', () => {
-  const step = fc.tuple(fc.constantFrom('ask', 'ask', 'cancel', 'take'), fc.integer({ min: 1, max: 8 }));
+test('progress notifications are queued, dropped and taken as in an array', () => {
+  const step = fc.tuple(fc.constantFrom('request', 'request', 'cancel', 'take'), fc.integer({ min: 1, max: 8 }));
   fc.assert(
     fc.property(fc.array(step, { minLength: 60 }), (steps) => {
       const store = new WatchableStore(new FakeHistory(), new SimulatedClock());
       const stream = store.newWatchStream({ peer: '', user: '', readable() {} });
       let naive: number[] = [];
       for (const [what, id] of steps) {
-        if (what === 'ask') {
+        if (what === 'request') {
           stream.watch({ id, range: { key: 'k', end: undefined }, startRev: 0, options: PLAIN });
           stream.requestProgress(id);
           if (!naive.includes(id)) naive.push(id);

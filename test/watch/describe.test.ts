@@ -23,7 +23,7 @@ function watch(stream: WatchStream, watchers: number, startRev = 0): void {
   }
 }
 
-test('a user finds his watchers among any number of others, and whoever is behind is first', () => {
+test('the watchers of a user are found among any number of others, the slowest first', () => {
   watch(streamOf('others'), 10_000);
   const own = streamOf('me');
   watch(own, 3);
@@ -52,7 +52,7 @@ test('the watchers of a key are found by single keys and ranges, synced or behin
   stream.close();
 });
 
-test('a replica is told of while it watches, with the revision that it has', () => {
+test('a replica is listed while it watches, with the revision that it has', () => {
   const replica = streamOf('', 'I am a replica');
   expect(store.replicas(10)).toEqual([]);
   watch(replica, 1, 3);

@@ -60,7 +60,7 @@ export class FakeHistory implements History {
   }
 
   previousOf(event: Event): Bytes | undefined {
-    // A pair that was replaced at or before the compact revision is gone.
+    // A value that was replaced at or before the compact revision is gone.
     return event.main <= this.compactRevision ? undefined : this.#previous.get(event);
   }
 

@@ -1,6 +1,6 @@
 /**
- * A simulated clock on which a loop that does not get on is an error, and not a test that never ends. A turn of the
- * event loop takes no time, or as long as is said: then what goes on in the next turn can be looked at before.
+ * A simulated clock on which a loop that makes no progress is an error, and not a test that never ends. An event-loop
+ * iteration takes no time, or as long as is said: then a test can inspect the state between two iterations.
  */
 
 import { assert, type Timer } from '../../src/base/index.ts';
@@ -9,13 +9,13 @@ import { SimulatedClock } from '../support/simulated-clock.ts';
 const TIMERS_PER_INSTANT_MAX = 2000;
 
 export class FiniteClock extends SimulatedClock {
-  readonly #turnMs: number;
+  readonly #iterationMs: number;
   #instant = -1;
   #timers = 0;
 
-  constructor(turnMs = 0) {
+  constructor(iterationMs = 0) {
     super();
-    this.#turnMs = turnMs;
+    this.#iterationMs = iterationMs;
   }
 
   override after(delayMs: number, fire: () => void): Timer {
@@ -23,7 +23,7 @@ export class FiniteClock extends SimulatedClock {
       this.#instant = this.now();
       this.#timers = 0;
     }
-    assert(++this.#timers <= TIMERS_PER_INSTANT_MAX, 'a loop goes on and on while time stands still');
-    return super.after(Math.max(delayMs, this.#turnMs), fire);
+    assert(++this.#timers <= TIMERS_PER_INSTANT_MAX, 'a loop spins while time stands still');
+    return super.after(Math.max(delayMs, this.#iterationMs), fire);
   }
 }

@@ -81,11 +81,11 @@ test('agrees with a list of intervals, and stays balanced', () => {
 
 test('is as low as an AVL tree is, whatever the order of insertion and deletion', () => {
   const orders: ((i: number, n: number) => number)[] = [(i) => i, (i, n) => n - i, (i, n) => (i * 7919) % n];
-  for (const place of orders) {
+  for (const position of orders) {
     const count = 4096;
     const tree = new IntervalTree<number>();
     const at = (i: number): Interval => {
-      const begin = String(place(i, count)).padStart(5, '0');
+      const begin = String(position(i, count)).padStart(5, '0');
       return { begin, end: `${begin}x` };
     };
     for (let i = 0; i < count; i++) tree.insert(at(i), i);

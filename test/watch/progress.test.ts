@@ -10,16 +10,16 @@ import { FiniteClock } from './finite-clock.ts';
 const SLICE = 10;
 const IDS = Array.from({ length: 45 }, (_, at) => at + 1);
 
-/** A turn takes a millisecond. */
+/** An event-loop iteration takes a millisecond. */
 function streamOf(startOf: (id: number) => number) {
   const [history, clock] = [new FakeHistory(), new FiniteClock(1)];
   const store = new WatchableStore(history, clock, { limits: { ...WATCH_LIMITS, notifiedMax: 5, movedMax: SLICE } });
   const stream = store.newWatchStream({ peer: '', user: '', readable() {} });
   for (const id of IDS)
     stream.watch({ id, range: { key: 'k', end: undefined }, startRev: startOf(id), options: PLAIN });
-  /** The revision of the last bookmark, by watch id. */
+  /** The revision of the last progress notification, by watch id. */
   const marks = new Map<number, number>();
-  /** Returns how many bookmarks were queued. */
+  /** Returns how many progress notifications were queued. */
   const read = (): number => {
     let count = 0;
     for (let response = stream.take(); response !== undefined; response = stream.take()) {
@@ -33,7 +33,7 @@ function streamOf(startOf: (id: number) => number) {
   return { clock, stream, marks, read, put };
 }
 
-test.each(['k', 'other'])('watchers get their own bookmarks in slices, and again after a put of %s', (key) => {
+test.each(['k', 'other'])('watchers get their own progress notifications in slices, and again after a put of %s', (key) => {
   const { clock, stream, marks, read, put } = streamOf((id) => (id === 1 ? 1 : 0));
   stream.requestProgressAll();
   expect(read()).toBeLessThanOrEqual(SLICE);
@@ -46,7 +46,7 @@ test.each(['k', 'other'])('watchers get their own bookmarks in slices, and again
   expect([...marks]).toEqual(IDS.slice(1).map((id) => [id, 2]));
 });
 
-test('the bookmark for all ends those for each', () => {
+test('the progress notification for all ends those for each', () => {
   const { clock, stream, marks, read } = streamOf((id) => (id === 1 ? 1 : 0));
   stream.requestProgressAll();
   stream.cancel(1);

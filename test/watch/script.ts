@@ -18,7 +18,7 @@ import { type TakenResponse, takeResponse } from '../support/take-response.ts';
 import { type Change, describePair, FakeHistory } from './fake-history.ts';
 import { FiniteClock } from './finite-clock.ts';
 
-/** More events than these in one response are told by the first and the last. */
+/** More events than these in one response are shown by the first and the last. */
 const EVENTS_SHOWN_MAX = 4;
 
 /** So are more lines than these that differ only in numbers. */
@@ -26,15 +26,15 @@ const LINES_ALIKE_MAX = 3;
 
 type Arguments = ReadonlyMap<string, string>;
 
-/** The arguments of the command: `key=value`, flags, and plain words by their place. */
+/** The arguments of the command: `key=value`, flags, and plain words by their position. */
 function argumentsOf(words: readonly string[]): Arguments {
   const found = new Map<string, string>();
-  let place = 0;
+  let position = 0;
   for (const word of words) {
     const at = word.indexOf('=');
     if (at > 0) found.set(word.slice(0, at), word.slice(at + 1));
     else if (/^s\d+$/.test(word)) found.set('stream', word);
-    else found.set(String(place++), word);
+    else found.set(String(position++), word);
   }
   for (const word of words) found.set(`--${word}`, '');
   return found;
@@ -110,7 +110,7 @@ export class Story {
   #apply(changes: readonly Change[]): void {
     const events = this.#history.apply(changes);
     if (events.length === 0) return;
-    if (!this.#store.notify(this.#history.currentRevision, events)) this.#say('(not all are told)');
+    if (!this.#store.notify(this.#history.currentRevision, events)) this.#say('(not all are notified)');
   }
 
   /** Puts one key this many times, each in a revision of its own. */
@@ -123,7 +123,7 @@ export class Story {
     }
   }
 
-  /** Revisions that come by snapshot and not by notify; restore tells the store of them. */
+  /** Revisions that come by snapshot and not by notify; the command restore announces them. */
   #snapshot(rest: string): void {
     for (const part of rest.split('|')) {
       const compact = part.trim().match(/^compact (\d+)$/);
@@ -146,7 +146,7 @@ export class Story {
         fragment: false,
       },
     });
-    this.#say(result.ok ? `${name} w${result.id} created at ${stream.rev()}` : `${name} refused: ${result.rejection}`);
+    this.#say(result.ok ? `${name} w${result.id} created at ${stream.rev()}` : `${name} rejected: ${result.rejection}`);
   }
 
   #progress(name: string, args: Arguments): void {
@@ -254,7 +254,7 @@ export function describeResponse(response: TakenResponse): string[] {
 }
 
 function describeWhat(response: TakenResponse): string {
-  if (response.kind === 'progress') return `rev=${response.revision} bookmark`;
+  if (response.kind === 'progress') return `rev=${response.revision} progress`;
   if (response.kind === 'compacted')
     return `rev=${response.revision} canceled, compacted at ${response.compactRevision}`;
   const { length } = response.events;

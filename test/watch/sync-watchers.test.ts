@@ -133,7 +133,7 @@ test('watchers near the present do not wait for those far behind', () => {
   bench.store.syncWatchers();
   bench.store.syncWatchers();
   expect(taken(near)).toEqual([12_001]);
-  // And those far behind get their turns as well: every other pass is theirs.
+  // And those far behind are served as well: every other pass is theirs.
   const passes = far.length * 12 * 2 + 10;
   let done = 0;
   while (done < passes && bench.store.syncWatchers() > 0) done++;
@@ -153,7 +153,7 @@ test('handles 512 watchers in a pass, and all of them in several', () => {
   for (const stream of streams) expect(taken(stream)).toEqual([11]);
 });
 
-test('every compacted watcher is told once, in several passes', () => {
+test('every compacted watcher is cancelled once, in several passes', () => {
   const bench = new Bench(20);
   bench.history.compact(15);
   const stream = bench.stream();
@@ -161,14 +161,14 @@ test('every compacted watcher is told once, in several passes', () => {
   for (let i = 0; i < 1300; i++) watch(stream, 3);
   watch(alive, 15);
   for (let pass = 0; pass < 10; pass++) bench.store.syncWatchers();
-  const told = new Set<number>();
+  const received = new Set<number>();
   for (let response = takeResponse(stream); response !== undefined; response = takeResponse(stream)) {
     expect(response).toMatchObject({ kind: 'compacted', compactRevision: 15, revision: 0 });
     const id = response.watchers[0]?.id ?? -1;
-    expect(told.has(id)).toBe(false);
-    told.add(id);
+    expect(received.has(id)).toBe(false);
+    received.add(id);
   }
-  expect(told.size).toBe(1300);
+  expect(received.size).toBe(1300);
   expect(taken(alive)).toEqual([21]);
   expect(bench.store.gauges).toMatchObject({ watchers: 1, slowWatchers: 0 });
 });
@@ -176,7 +176,7 @@ test('every compacted watcher is told once, in several passes', () => {
 test('thousands of watchers on full streams do not delay the others', () => {
   const bench = new Bench(1);
   const stuck = bench.stream('stuck');
-  // A key each: those of one key would share the room of one response.
+  // A key each: those of one key would share one response.
   const keys = Array.from({ length: 2000 }, (_, i) => `k${i}`);
   for (const key of keys) watch(stuck, 0, key);
   const free = bench.stream('free');
@@ -189,10 +189,10 @@ test('thousands of watchers on full streams do not delay the others', () => {
   expect(bench.store.gauges.slowWatchers).toBe(2000 - 128);
   watch(free, 2);
   // A revision of so many events takes some passes to read.
-  const told: number[] = [];
-  while (told.at(-1) !== 3) {
+  const received: number[] = [];
+  while (received.at(-1) !== 3) {
     expect(bench.store.syncWatchers()).toBe(1);
-    told.push(...taken(free));
+    received.push(...taken(free));
   }
   const reads = bench.history.reads;
   for (let i = 0; i < 5; i++) {
@@ -202,7 +202,7 @@ test('thousands of watchers on full streams do not delay the others', () => {
   expect(bench.history.reads).toBe(reads);
 });
 
-test('a watcher whose batch had no room reads it again only when there is room', () => {
+test('a watcher whose batch did not fit reads it again only when the channel has drained', () => {
   const bench = new Bench(0);
   const keys = ['a', 'b', 'c'];
   // Two of these fill most of a channel.
@@ -241,7 +241,7 @@ test('ending a stream looks at its watchers once, also if all start in the futur
   expect(bench.store.gauges).toMatchObject({ watchers: 0, watchStreams: 0 });
 });
 
-test('a stream with very many watchers ends in several turns', () => {
+test('a stream with very many watchers ends in several steps', () => {
   const bench = new Bench(3);
   const [many, other] = [bench.stream(), bench.stream()];
   for (let i = 0; i < 3 * WATCH_LIMITS.movedMax; i++) watch(many, i % 2 === 0 ? 0 : 2);
@@ -290,7 +290,7 @@ test('the events of a revision with many keys are handled in slices, once for al
   const events = history.apply(keys.map((key) => ({ type: 'delete', key })));
   expect(store.notify(3, events)).toBe(false);
   const done: string[] = [];
-  store.afterNotified(() => done.push('all told'));
+  store.afterNotified(() => done.push('all notified'));
   for (expectSlice(); done.length === 0; expectSlice()) clock.advance(1);
   for (const stream of streams) expect(takeResponse(stream)?.events).toHaveLength(keys.length);
   read.mockClear();
@@ -306,7 +306,7 @@ test('the events of a revision with many keys are handled in slices, once for al
   for (const response of responses) expect(response?.list).toBe(responses[0]?.list);
 });
 
-test('when a snapshot replaces the store, watchers become unsynced in several turns', () => {
+test('when a snapshot replaces the store, watchers become unsynced in several steps', () => {
   const history = new FakeHistory();
   const clock = new FiniteClock(1);
   const store = new WatchableStore(history, clock, { limits: LIMITS });
@@ -317,26 +317,26 @@ test('when a snapshot replaces the store, watchers become unsynced in several tu
   store.restore();
   stream.requestProgressAll();
   const slow = [0, store.gauges.slowWatchers];
-  // Nobody hears of this one before the one that came with the snapshot.
+  // No watcher gets this one before the one that came with the snapshot.
   store.notify(3, put());
   for (; (slow.at(-1) ?? 0) < 950; slow.push(store.gauges.slowWatchers)) {
     expect((slow.at(-1) ?? 0) - (slow.at(-2) ?? 0)).toBe(LIMITS.movedMax);
     expect(stream.queued).toBe(0);
     clock.advance(1);
   }
-  const told = new Map<number, number[]>();
-  let hasAnswer = false;
-  while (!hasAnswer) {
+  const received = new Map<number, number[]>();
+  let hasResponse = false;
+  while (!hasResponse) {
     store.moveVictims();
     store.syncWatchers();
     for (let response = takeResponse(stream); response !== undefined; response = takeResponse(stream)) {
       const { events, kind, revision, watchers } = response;
       const revisions = events.map(({ event }) => event.main);
-      if (kind === 'events') for (const { id } of watchers) told.set(id, [...(told.get(id) ?? []), ...revisions]);
-      else if (watchers.length === 0) hasAnswer = revision === 3;
+      if (kind === 'events') for (const { id } of watchers) received.set(id, [...(received.get(id) ?? []), ...revisions]);
+      else if (watchers.length === 0) hasResponse = revision === 3;
     }
   }
-  expect(Array.from(told.values(), String)).toEqual(Array.from({ length: 475 }, () => '2,3'));
+  expect(Array.from(received.values(), String)).toEqual(Array.from({ length: 475 }, () => '2,3'));
 });
 
 test('notify must be called for every revision', () => {
@@ -359,9 +359,9 @@ test('watchers of the same event share it', () => {
   const responses = [takeResponse(one), takeResponse(two), takeResponse(two)];
   // Watchers that get the same share the response.
   expect(responses.map((response) => response?.watchers.length)).toEqual([1, 2, 1]);
-  const told = responses.map((response) => response?.events);
-  expect(told[0]).toHaveLength(1);
-  for (const each of told) expect(each).toBe(told[0]);
+  const received = responses.map((response) => response?.events);
+  expect(received[0]).toHaveLength(1);
+  for (const each of received) expect(each).toBe(received[0]);
 });
 
 test('describe lists lagging watchers with their lag and its beginning', () => {

@@ -29,23 +29,23 @@ export interface World {
 /** Time goes by in such steps, and a turn of the event loop takes as long. */
 const STEP_MS = 5;
 
-interface Told {
+interface Received {
   readonly range: KeyRange;
   readonly startRev: number;
   readonly options: WatcherOptions;
-  /** How far in the model's list of events it has been told, and the revision of the last that it was told. */
+  /** Its position in the model's list of events, and the revision of the last event that it received. */
   cursor: number;
   last: number;
-  bookmark: number;
+  progressRev: number;
   compacted: boolean;
 }
 
 class Reader {
   readonly stream: WatchStream;
-  readonly told = new Map<number, Told>();
+  readonly received = new Map<number, Received>();
   reading = true;
   closed = false;
-  /** The revision that a bookmark for all must reach because it was asked for at it; 0 for none. */
+  /** The revision that a progress notification for all must reach because it was requested at it; 0 for none. */
   awaited = 0;
 
   constructor(stream: WatchStream) {
@@ -83,7 +83,7 @@ export class WatchModel {
     this.#read();
   }
 
-  /** Revisions in a row, as in a slice of the applier. It ends early if the store asks for that. */
+  /** Revisions in a row, as in a slice of the applier. It ends early if a notification takes several steps. */
   applyInRow(revisions: readonly (readonly Change[])[]): void {
     for (const changes of revisions) {
       const events = this.#world.apply(changes);
@@ -117,25 +117,25 @@ export class WatchModel {
     const reader = this.#reader(index);
     const result = reader.stream.watch({ id, range, startRev, options });
     if (!result.ok) {
-      const inUse = reader.told.get(id)?.compacted === false || reader.stream.queued > 0;
+      const inUse = reader.received.get(id)?.compacted === false || reader.stream.queued > 0;
       const empty = range.end !== undefined && range.key >= range.end;
-      assert(empty || inUse, `refused without reason: ${result.rejection}`);
+      assert(empty || inUse, `rejected without reason: ${result.rejection}`);
       return;
     }
-    const before = reader.told.get(result.id);
+    const before = reader.received.get(result.id);
     assert(before === undefined || before.compacted, `id ${result.id} was given twice`);
     const start = startRev === 0 ? this.rev + 1 : startRev;
-    reader.told.set(result.id, { range, startRev: start, options, cursor: 0, last: 0, bookmark: 0, compacted: false });
+    reader.received.set(result.id, { range, startRev: start, options, cursor: 0, last: 0, progressRev: 0, compacted: false });
     this.#read();
   }
 
   cancel(index: number, id: number): void {
     const reader = this.#reader(index);
-    const live = reader.told.get(id);
+    const live = reader.received.get(id);
     const found = reader.stream.cancel(id);
-    // A compacted watcher can be cancelled until its client has heard of it.
+    // A compacted watcher can be cancelled until its client has received the cancellation.
     assert(found === (live !== undefined && !live.compacted), `cancel of ${id} found ${String(found)}`);
-    reader.told.delete(id);
+    reader.received.delete(id);
     this.#read();
   }
 
@@ -165,21 +165,21 @@ export class WatchModel {
     this.#open();
   }
 
-  /** Everyone reads until there is nothing left to do; then everyone must have been told everything. */
+  /** Everyone reads until there is nothing left to do; then everyone must have received everything. */
   finish(): void {
     for (const reader of this.#readers) reader.reading = true;
     this.#read();
-    // The last revision may still be told of in slices.
+    // The last revision may still be notified in steps.
     this.advance(200);
     for (let i = 0; i < 100 && this.#store.gauges.slowWatchers > 0; i++) this.advance(100);
     let live = 0;
     for (const reader of this.#readers) {
-      for (const [id, told] of reader.told) {
-        if (told.compacted) continue;
+      for (const [id, received] of reader.received) {
+        if (received.compacted) continue;
         live++;
-        expect(place(this.#next(told, this.rev)), `watcher ${id}`).toBe('nothing');
+        expect(position(this.#next(received, this.rev)), `watcher ${id}`).toBe('nothing');
       }
-      if (!this.#hasFuture(reader)) expect(reader.awaited, 'a progress request without an answer').toBe(0);
+      if (!this.#hasFuture(reader)) expect(reader.awaited, 'a progress request without a response').toBe(0);
     }
     const { watchers, slowWatchers, pendingEvents, watchStreams } = this.#store.gauges;
     expect({ watchers, slowWatchers, pendingEvents, watchStreams }).toEqual({
@@ -220,66 +220,66 @@ export class WatchModel {
 
   #look(reader: Reader, response: TakenResponse, watchId: number): void {
     if (watchId === ALL_WATCHERS) {
-      for (const told of reader.told.values()) if (!told.compacted) this.#bookmark(told, response.revision);
+      for (const received of reader.received.values()) if (!received.compacted) this.#progressRev(received, response.revision);
       if (response.revision >= reader.awaited) reader.awaited = 0;
       return;
     }
-    const told = reader.told.get(watchId);
-    assert(told !== undefined, `a response for watcher ${watchId}, which there is not`);
-    assert(!told.compacted, `watcher ${watchId} is told something after its end`);
-    if (response.kind === 'progress') this.#bookmark(told, response.revision);
-    else if (response.kind === 'compacted') this.#compacted(told, response);
-    else this.#tell(told, response);
+    const received = reader.received.get(watchId);
+    assert(received !== undefined, `a response for watcher ${watchId}, which there is not`);
+    assert(!received.compacted, `watcher ${watchId} gets a response after its end`);
+    if (response.kind === 'progress') this.#progressRev(received, response.revision);
+    else if (response.kind === 'compacted') this.#compacted(received, response);
+    else this.#checkEvents(received, response);
   }
 
-  #tell(told: Told, response: TakenResponse): void {
+  #checkEvents(received: Received, response: TakenResponse): void {
     const [first] = response.events;
     assert(first !== undefined, 'a response without events');
-    assert(first.event.main > told.last, 'a revision in two responses');
+    assert(first.event.main > received.last, 'a revision in two responses');
     for (const shared of response.events) {
       const { event } = shared;
-      const expected = this.#next(told, this.rev);
+      const expected = this.#next(received, this.rev);
       assert(
-        expected !== undefined && place(expected) === place(event),
-        `told ${place(event)} before ${place(expected)}`,
+        expected !== undefined && position(expected) === position(event),
+        `received ${position(event)} before ${position(expected)}`,
       );
-      assert(event.main > told.bookmark, 'an event below a bookmark');
+      assert(event.main > received.progressRev, 'an event below a progress notification');
       assert(event.main <= response.revision, 'a header below its events');
-      if (told.options.prevKv && shared.previous === undefined && !event.isCreate) {
-        assert(event.main <= this.compactRev, `no previous pair at ${event.main}`);
+      if (received.options.prevKv && shared.previous === undefined && !event.isCreate) {
+        assert(event.main <= this.compactRev, `no previous value at ${event.main}`);
       }
-      told.cursor++;
-      told.last = event.main;
+      received.cursor++;
+      received.last = event.main;
     }
   }
 
-  #bookmark(told: Told, revision: number): void {
-    assert(revision >= told.bookmark, 'a bookmark that goes back');
-    assert(revision >= told.startRev - 1, 'a bookmark below the start');
-    const missing = this.#next(told, revision);
-    assert(missing === undefined, `a bookmark at ${revision}, though ${place(missing)} has not been told`);
-    told.bookmark = revision;
+  #progressRev(received: Received, revision: number): void {
+    assert(revision >= received.progressRev, 'a progress notification that goes back');
+    assert(revision >= received.startRev - 1, 'a progress notification below the start');
+    const missing = this.#next(received, revision);
+    assert(missing === undefined, `a progress notification at ${revision}, though ${position(missing)} was not delivered`);
+    received.progressRev = revision;
   }
 
-  #compacted(told: Told, response: TakenResponse): void {
+  #compacted(received: Received, response: TakenResponse): void {
     assert(response.compactRevision <= this.compactRev, 'compacted at a revision that is not');
-    const last = Math.max(told.bookmark, told.startRev - 1, told.last);
+    const last = Math.max(received.progressRev, received.startRev - 1, received.last);
     assert(
       last + 1 < response.compactRevision,
       `cancelled at ${last}, though it needs nothing below ${response.compactRevision}`,
     );
-    told.compacted = true;
+    received.compacted = true;
   }
 
   #hasFuture(reader: Reader): boolean {
-    return [...reader.told.values()].some((told) => told.startRev > this.rev + 1);
+    return [...reader.received.values()].some((received) => received.startRev > this.rev + 1);
   }
 
-  /** The next event, up to revision `until`, that the watcher has to be told of. */
-  #next(told: Told, until: number): Event | undefined {
-    const { range, startRev, options } = told;
-    for (; told.cursor < this.#events.length; told.cursor++) {
-      const event = this.#events[told.cursor];
+  /** The next event, up to revision `until`, that the watcher must receive. */
+  #next(received: Received, until: number): Event | undefined {
+    const { range, startRev, options } = received;
+    for (; received.cursor < this.#events.length; received.cursor++) {
+      const event = this.#events[received.cursor];
       if (event === undefined || event.main > until) return undefined;
       const isFiltered = event.type === 'put' ? options.noPut : options.noDelete;
       if (event.main >= startRev && inRange(range, event.key) && !isFiltered) return event;
@@ -288,6 +288,6 @@ export class WatchModel {
   }
 }
 
-function place(event: Event | undefined): string {
+function position(event: Event | undefined): string {
   return event === undefined ? 'nothing' : `${event.main}.${event.sub} ${event.type} ${event.key}`;
 }

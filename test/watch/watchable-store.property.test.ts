@@ -1,6 +1,6 @@
 /**
  * Random histories, random watchers on several streams that stop and go, cancellations, compactions, snapshots: every
- * watcher is told what happened in its range since its start, or is cancelled once because compaction took it.
+ * watcher gets what happened in its range since its start, or is cancelled once because compaction took it.
  */
 
 import * as fc from 'fast-check';
@@ -36,7 +36,7 @@ const options = fc.record({
   prevKv: fc.boolean(),
   fragment: fc.constant(false),
 });
-/** 0 for what comes next; else a place between the beginning and somewhat after the present, in thousandths. */
+/** 0 for what comes next; else a position between the beginning and somewhat after the present, in thousandths. */
 const start = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 1003 }));
 
 /** The steps, with bursts of this many puts. */
@@ -73,7 +73,7 @@ const step = (...bursts: number[]) =>
     },
     {
       weight: 2,
-      arbitrary: fc.record({ do: fc.constant('compact' as const), place: fc.integer({ min: 1, max: 1000 }) }),
+      arbitrary: fc.record({ do: fc.constant('compact' as const), position: fc.integer({ min: 1, max: 1000 }) }),
     },
     { weight: 4, arbitrary: fc.record({ do: fc.constant('advance' as const), ms: fc.constantFrom(5, 10, 100) }) },
     {
@@ -99,7 +99,7 @@ type Step = ReturnType<typeof step> extends fc.Arbitrary<infer T> ? T : never;
 /** With UNCOALESCED, 130 fill a channel. 1100 are more than a batch. */
 const MANY = step(3, 130, 400, 1100);
 
-/** A burst leaves no time for slices: each revision is told to the end before the next. */
+/** A burst leaves no time for slices: each revision is notified completely before the next. */
 const FEW = step(1, 2);
 
 function take(model: WatchModel, step: Step): void {
@@ -113,7 +113,7 @@ function take(model: WatchModel, step: Step): void {
   } else if (step.do === 'cancel') model.cancel(step.stream, step.id);
   else if (step.do === 'reading') model.setReading(step.stream, step.on);
   else if (step.do === 'take') model.take(step.stream, step.count);
-  else if (step.do === 'compact') model.compact(at(step.place));
+  else if (step.do === 'compact') model.compact(at(step.position));
   else if (step.do === 'advance') model.advance(step.ms);
   else if (step.do === 'progress') model.progress(step.stream, step.id);
   else if (step.do === 'restore') model.restore(step.changes, at(step.compactTo));
@@ -149,7 +149,7 @@ function storeWorld(): World {
   };
 }
 
-/** Least of everything in one piece. */
+/** The smallest steps. */
 const ONE: WatchLimits = { notifiedMax: 1, readMax: 1, movedMax: 1, coalescedMax: 2 };
 
 const UNCOALESCED: WatchLimits = { ...WATCH_LIMITS, coalescedMax: 1 };
@@ -181,8 +181,8 @@ test('the same on a real store', () => {
   check(storeWorld, 200, FEW, ONE);
 });
 
-test('the same with large revisions that are told in slices', () => {
+test('the same with large revisions that are notified in steps', () => {
   check(fakeWorld, 800, FEW, ONE);
-  // Bursts of puts would set a timer each if not all were told at once.
+  // Bursts of puts would set a timer each unless all are notified in one step.
   check(fakeWorld, 60, MANY, { ...ONE, notifiedMax: 100 });
 });

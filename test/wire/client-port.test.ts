@@ -49,20 +49,20 @@ async function serve(
   return { port, clientPort, errors };
 }
 
-/** Sends `text` in the given pieces, and gives what comes back until the connection closes. */
-async function raw(port: number, ...pieces: readonly string[]): Promise<string> {
+/** Sends `text` in the given chunks, and gives what comes back until the connection closes. */
+async function raw(port: number, ...chunks: readonly string[]): Promise<string> {
   const socket = net.connect(port, '127.0.0.1');
   let received = '';
   socket.on('data', (data) => {
     received += data.toString('latin1');
   });
-  // A client that sends more than is read is cut off after the answer.
+  // A client that sends more than is read is disconnected after the response.
   socket.on('error', () => {});
   const closed = new Promise<void>((resolve) => socket.once('close', () => resolve()));
   await once(socket, 'connect');
   socket.setNoDelay(true);
-  for (const piece of pieces)
-    await new Promise<void>((resolve) => socket.write(piece, 'latin1', () => setImmediate(resolve)));
+  for (const chunk of chunks)
+    await new Promise<void>((resolve) => socket.write(chunk, 'latin1', () => setImmediate(resolve)));
   socket.end();
   await closed;
   return received;
@@ -91,10 +91,10 @@ test.each(WIRES)('gRPC by %s and HTTP/1 on one port', async (wire) => {
 
 test.each(WIRES)('bytes that come one by one are understood, by %s', async (wire) => {
   const { port } = await serve(hello, wire);
-  const answer = await raw(port, ...bytewise('GET /hello?who=%20me HTTP/1.0\r\n\r\n'));
-  expect(answer).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
-  expect(answer).toMatch(/GET {2}me$/);
-  // The preface in pieces, and then a settings frame: the server answers with its own.
+  const response = await raw(port, ...bytewise('GET /hello?who=%20me HTTP/1.0\r\n\r\n'));
+  expect(response).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
+  expect(response).toMatch(/GET {2}me$/);
+  // The preface in chunks, and then a settings frame: the server responds with its own.
   const settings = await raw(port, ...bytewise('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), '\0\0\0\u0004\0\0\0\0\0');
   expect(settings.charCodeAt(3)).toBe(4);
 });
@@ -114,35 +114,35 @@ test.each([
   ['a query that cannot be read', 'GET /hello?who=%zz HTTP/1.0\r\n\r\n', /200 OK\r\n[^]*GET %zz$/],
   ['a header without end', `GET /hello HTTP/1.0\r\nx: ${'y'.repeat(100_000)}`, /431/],
   ['nothing', '', /^$/],
-])('%s is answered', async (_, request, answer) => {
+])('%s is served', async (_, request, response) => {
   const { port } = await serve(hello);
-  expect(await raw(port, request)).toMatch(answer);
+  expect(await raw(port, request)).toMatch(response);
   expect(await (await fetch(`http://127.0.0.1:${port}/hello`)).text()).toBe('GET nobody');
 });
 
-/** Says each piece of the body back as it comes. */
+/** Echoes each chunk of the body as it comes. */
 const ECHO: ReadonlyMap<string, ExchangeHandler> = new Map([
   [
     '/echo',
     async (exchange) => {
       exchange.begin(200, {});
-      for await (const piece of exchange.body) exchange.write(Buffer.from(piece).toString().toUpperCase());
+      for await (const chunk of exchange.body) exchange.write(Buffer.from(chunk).toString().toUpperCase());
       exchange.end();
     },
   ],
 ]);
 
-test('an exchange can answer before its body has ended', async () => {
+test('an exchange can respond before its body has ended', async () => {
   const { port } = await serve(new Map(), 'native', ECHO);
   const request = httpRequest({ port, host: '127.0.0.1', path: '/echo', method: 'POST' });
   request.write('one');
   const [response] = (await once(request, 'response')) as [AsyncIterable<Buffer>];
-  const pieces: string[] = [];
-  for await (const piece of response) {
-    pieces.push(piece.toString());
-    if (pieces.length === 1) request.end('two');
+  const chunks: string[] = [];
+  for await (const chunk of response) {
+    chunks.push(chunk.toString());
+    if (chunks.length === 1) request.end('two');
   }
-  expect(pieces).toEqual(['ONE', 'TWO']);
+  expect(chunks).toEqual(['ONE', 'TWO']);
 });
 
 test('an exchange needs POST and HTTP/1', async () => {
@@ -157,14 +157,14 @@ test('an exchange needs POST and HTTP/1', async () => {
   await expect(once(stream, 'response')).rejects.toThrow('NGHTTP2_HTTP_1_1_REQUIRED');
 });
 
-test('OPTIONS is answered for every path', async () => {
+test('OPTIONS is served for every path', async () => {
   const { port } = await serve(hello);
   const response = await fetch(`http://127.0.0.1:${port}/anything`, { method: 'OPTIONS' });
   expect(response.status).toBe(200);
   expect(response.headers.get('access-control-allow-methods')).toBe('POST, GET, OPTIONS, PUT, DELETE');
 });
 
-test('HEAD gets the headers of the answer', async () => {
+test('HEAD gets the headers of the response', async () => {
   const { port } = await serve(new Map([['/error', () => plainError(405, 'No')]]));
   const response = await fetch(`http://127.0.0.1:${port}/error`, { method: 'HEAD' });
   expect([response.status, response.headers.get('content-length'), await response.text()]).toEqual([405, '3', '']);
@@ -178,23 +178,23 @@ test('a failing handler gives status 500, and is reported', async () => {
   expect(errors).toEqual([bug]);
 });
 
-test('the memory of unread answers is bounded for all clients together', async () => {
+test('the memory of unread responses is bounded for all clients together', async () => {
   const clients = 8;
   // More than the system takes off our hands.
   const large = 'x'.repeat(20_000_000);
   const all = signal();
   let asked = 0;
-  const answer: HttpHandler = () => {
+  const response: HttpHandler = () => {
     if (++asked === clients) setImmediate(all.resolve);
     return { status: 200, body: large };
   };
   const held = new HeldBytes(3 * large.length);
-  const { port } = await serve(new Map([['/large', answer]]), 'native', new Map(), held);
-  // Compressed, the answer would be short.
+  const { port } = await serve(new Map([['/large', response]]), 'native', new Map(), held);
+  // Compressed, the response would be short.
   const headers = { 'accept-encoding': 'identity' };
-  const answers = Array.from({ length: clients }, () => fetch(`http://127.0.0.1:${port}/large`, { headers }));
+  const responses = Array.from({ length: clients }, () => fetch(`http://127.0.0.1:${port}/large`, { headers }));
   const read = Promise.allSettled(
-    answers.map(async (one) => {
+    responses.map(async (one) => {
       const response = await one;
       await all.promise;
       return await response.arrayBuffer();
@@ -211,7 +211,7 @@ test('a port that is taken is an error', async () => {
   await expect(clientPort.listen('127.0.0.1', port)).rejects.toThrow('EADDRINUSE');
 });
 
-test('a silent client is cut off', async () => {
+test('a silent client is disconnected', async () => {
   const mux = new PortMux({ grpc: (socket) => socket.destroy(), http: (socket) => socket.destroy(), sniffMsMax: 50 });
   const { port } = await mux.listen('127.0.0.1', 0);
   cleanups.push(() => mux.close());
@@ -222,11 +222,11 @@ test('a silent client is cut off', async () => {
   await once(slow, 'close');
 });
 
-test('connections beyond the limit are cut off and reported', async () => {
-  const refused: string[] = [];
+test('connections beyond the limit are disconnected and reported', async () => {
+  const rejected: string[] = [];
   const accepted: net.Socket[] = [];
   const take = (socket: net.Socket): void => void accepted.push(socket);
-  const onRejected = ({ error }: { readonly error: string }): void => void refused.push(error);
+  const onRejected = ({ error }: { readonly error: string }): void => void rejected.push(error);
   const mux = new PortMux({ grpc: take, http: take, connectionsMax: 2, onRejected });
   const { port } = await mux.listen('127.0.0.1', 0);
   cleanups.push(() => mux.close());
@@ -240,7 +240,7 @@ test('connections beyond the limit are cut off and reported', async () => {
   const [first] = [await open(), await open()];
   const third = await open();
   await once(third, 'close');
-  expect(refused).toEqual(['there are 2 connections already, which is the limit']);
+  expect(rejected).toEqual(['there are 2 connections already, which is the limit']);
   first.write('GET / HTTP/1.1\r\n');
   while (accepted.length === 0) await new Promise((resolve) => setImmediate(resolve));
   const gone = once(present(accepted[0], 'the connection'), 'close');
@@ -250,7 +250,7 @@ test('connections beyond the limit are cut off and reported', async () => {
   const fourth = await open();
   fourth.write('GET / HTTP/1.1\r\n');
   while (accepted.length < 2) await new Promise((resolve) => setImmediate(resolve));
-  expect(refused).toHaveLength(1);
+  expect(rejected).toHaveLength(1);
 });
 
 test('closing finishes running requests and cuts off idle connections', async () => {
@@ -267,7 +267,7 @@ test('closing finishes running requests and cuts off idle connections', async ()
     ],
   ]);
   const { port, clientPort } = await serve(routes);
-  // One is idle after an answer, one has not sent anything, one waits for an answer.
+  // One is idle after a response, one has not sent anything, one waits for a response.
   const idle = net.connect(port, '127.0.0.1');
   idle.write('GET /hello HTTP/1.1\r\nHost: x\r\n\r\n');
   await once(idle, 'data');

@@ -1,4 +1,4 @@
-/** A held stream delivers everything in order, later, and lets the client go on only then. */
+/** A held stream delivers everything in order, later, and resumes the client only then. */
 
 import { beforeEach, describe, expect, test } from 'vitest';
 import { type Bytes, bytesOf, keyOf } from '../../src/base/index.ts';
@@ -84,10 +84,10 @@ describe('messages that wait for a promise', () => {
   });
 
   test('end the stream if it is rejected', async () => {
-    heldStream({ before, ended: () => void log.push('told') });
+    heldStream({ before, ended: () => void log.push('notified') });
     message('a');
     settle['a']?.reject(new Error('no'));
     await Promise.resolve().then(() => undefined);
-    expect(log).toEqual(['pause', 'told', 'failed: Error: no']);
+    expect(log).toEqual(['pause', 'notified', 'failed: Error: no']);
   });
 });

@@ -40,13 +40,13 @@ test('pipelined requests begin one after the other, and none outlives its connec
   await expect.poll(() => open.size).toBe(0);
 });
 
-test('a client that pipelines too many requests is cut off', async () => {
+test('a client that pipelines too many requests is disconnected', async () => {
   const { open, send } = await serve();
   await new Promise((resolve) => send(post().repeat(PIPELINED_MAX + 2)).once('close', resolve));
   await expect.poll(() => open.size).toBe(0);
 });
 
-test('a request whose body does not come is cut as idle; one that waits for its answer is not', async () => {
+test('a request whose body does not come is closed as idle; one that waits for its response is not', async () => {
   const { open, send } = await serve(200);
   const waiting = send(post());
   await expect.poll(() => open.size).toBe(1);

@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { getOnly, HttpServer, PortMux } from '../../src/wire/index.ts';
 
-test('a client whose header never ends gets an error and is cut off', async () => {
+test('a client whose header never ends gets an error and is disconnected', async () => {
   const server = new HttpServer({
     routes: new Map([['/hello', () => ({ status: 200, body: 'hello' })]]),
     onError: (_, error) => expect.unreachable(String(error)),
@@ -19,8 +19,8 @@ test('a client whose header never ends gets an error and is cut off', async () =
   try {
     expect(await text(socket)).toContain('408 Request Timeout');
     await ended;
-    const answer = await fetch(`http://127.0.0.1:${port}/hello`, { headers: { connection: 'close' } });
-    expect(await answer.text()).toBe('hello');
+    const response = await fetch(`http://127.0.0.1:${port}/hello`, { headers: { connection: 'close' } });
+    expect(await response.text()).toBe('hello');
   } finally {
     clearInterval(dripping);
     socket.destroy();
@@ -29,7 +29,7 @@ test('a client whose header never ends gets an error and is cut off', async () =
   }
 });
 
-test('a probe may end in a slash or ask by HEAD, and long answers are compressed for who takes that', async () => {
+test('a probe may end in a slash or use HEAD, and long responses are compressed for clients that accept it', async () => {
   const long = 'etcd_server_has_leader 1\n'.repeat(1000);
   const server = new HttpServer({
     routes: new Map([['/metrics', getOnly(() => ({ status: 200, body: long }))]]),
@@ -37,7 +37,7 @@ test('a probe may end in a slash or ask by HEAD, and long answers are compressed
   });
   const mux = new PortMux({ grpc: (socket) => socket.destroy(), http: (socket) => server.accept(socket) });
   const { port } = await mux.listen('127.0.0.1', 0);
-  const ask = (method: string, coding: string): Promise<Response> =>
+  const send = (method: string, coding: string): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}/metrics/`, { method, headers: { 'accept-encoding': coding, connection: 'close' } });
   try {
     for (const [coding, expected] of [
@@ -46,14 +46,14 @@ test('a probe may end in a slash or ask by HEAD, and long answers are compressed
       ['gzip;q=0', null],
       ['identity', null],
     ] as const) {
-      const answer = await ask('GET', coding);
-      expect(answer.headers.get('content-encoding'), coding).toBe(expected);
-      expect(Number(answer.headers.get('content-length')) < 1000).toBe(expected !== null);
-      expect(await answer.text()).toBe(long);
+      const response = await send('GET', coding);
+      expect(response.headers.get('content-encoding'), coding).toBe(expected);
+      expect(Number(response.headers.get('content-length')) < 1000).toBe(expected !== null);
+      expect(await response.text()).toBe(long);
     }
-    const head = await ask('HEAD', 'identity');
+    const head = await send('HEAD', 'identity');
     expect([head.status, head.headers.get('content-length'), await head.text()]).toEqual([200, `${long.length}`, '']);
-    const wrong = await ask('PUT', 'identity');
+    const wrong = await send('PUT', 'identity');
     expect([wrong.status, wrong.headers.get('allow')]).toEqual([405, 'GET, HEAD']);
   } finally {
     await mux.close();
@@ -69,8 +69,8 @@ test.each([
   ['//\\evil.example//', '/%5Cevil.example/'],
   ['/a..b/.c/', undefined],
   ['/', undefined],
-])('%s is asked again as %s', async (url, expected) => {
+])('%s is redirected to %s', async (url, expected) => {
   const server = new HttpServer({ routes: new Map(), onError: (_, error) => expect.unreachable(String(error)) });
-  const answer = expected === undefined ? { status: 404 } : { status: 307, headers: { Location: expected } };
-  expect(await server.serveHttp2('POST', url)).toMatchObject(answer);
+  const response = expected === undefined ? { status: 404 } : { status: 307, headers: { Location: expected } };
+  expect(await server.serveHttp2('POST', url)).toMatchObject(response);
 });

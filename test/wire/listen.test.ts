@@ -46,12 +46,12 @@ interface Target {
   readonly isSecure?: boolean;
 }
 
-/** The status of an answer to GET /. */
-function statusAt({ isSecure = false, ...place }: Target): Promise<number | undefined> {
-  const options = { host: '127.0.0.1', ...place, path: '/', agent: false, rejectUnauthorized: false };
+/** The status of a response to GET /. */
+function statusAt({ isSecure = false, ...position }: Target): Promise<number | undefined> {
+  const options = { host: '127.0.0.1', ...position, path: '/', agent: false, rejectUnauthorized: false };
   return new Promise((resolve, reject) => {
-    const sent = (isSecure ? secureRequest : request)(options, (answer) => {
-      void text(answer).then(() => resolve(answer.statusCode), reject);
+    const sent = (isSecure ? secureRequest : request)(options, (response) => {
+      void text(response).then(() => resolve(response.statusCode), reject);
     });
     sent.on('error', reject).end();
   });
@@ -107,10 +107,10 @@ async function guarded(access: HttpAccess): Promise<(headers: Record<string, str
   const { port } = await mux.listen('127.0.0.1', 0);
   return (headers) =>
     new Promise((resolve, reject) => {
-      const sent = request({ host: '127.0.0.1', port, path: '/hello', agent: false, headers }, (answer) => {
-        void text(answer).then((body) => {
-          const all = Object.entries(answer.headers).map(([name, value]): [string, string] => [name, String(value)]);
-          resolve(new Response(body, { status: answer.statusCode ?? 0, headers: all }));
+      const sent = request({ host: '127.0.0.1', port, path: '/hello', agent: false, headers }, (response) => {
+        void text(response).then((body) => {
+          const all = Object.entries(response.headers).map(([name, value]): [string, string] => [name, String(value)]);
+          resolve(new Response(body, { status: response.statusCode ?? 0, headers: all }));
         }, reject);
       });
       sent.on('error', reject).end();
@@ -118,24 +118,24 @@ async function guarded(access: HttpAccess): Promise<(headers: Record<string, str
 }
 
 test('a request for an unlisted host is rejected with the remedy', async () => {
-  const ask = await guarded(new HttpAccess(['Etcd.example', '::1']));
-  expect((await ask({ host: 'etcd.example:2379' })).status).toBe(200);
-  expect((await ask({ host: '[::1]:2379' })).status).toBe(200);
-  const refused = await ask({ host: 'rebound.example' });
-  expect(refused.status).toBe(421);
-  expect(await refused.text()).toContain('--host-whitelist');
-  const answer = await new HttpServer({
+  const send = await guarded(new HttpAccess(['Etcd.example', '::1']));
+  expect((await send({ host: 'etcd.example:2379' })).status).toBe(200);
+  expect((await send({ host: '[::1]:2379' })).status).toBe(200);
+  const rejected = await send({ host: 'rebound.example' });
+  expect(rejected.status).toBe(421);
+  expect(await rejected.text()).toContain('--host-whitelist');
+  const response = await new HttpServer({
     routes: new Map(),
     access: new HttpAccess(['a']),
     onError: () => undefined,
   }).serveHttp2('GET', '/');
-  expect(answer).toBe('http1Only');
+  expect(response).toBe('http1Only');
 });
 
 test('only pages of listed origins and of the server itself may call', async () => {
-  const ask = await guarded(new HttpAccess([], ['https://a.example:443']));
+  const send = await guarded(new HttpAccess([], ['https://a.example:443']));
   const origin = async (from?: string): Promise<[number, string | null]> => {
-    const { status, headers } = await ask({ host: 'here:1', ...(from === undefined ? {} : { origin: from }) });
+    const { status, headers } = await send({ host: 'here:1', ...(from === undefined ? {} : { origin: from }) });
     return [status, headers.get('access-control-allow-origin')];
   };
   expect(await origin()).toEqual([200, null]);
@@ -144,8 +144,8 @@ test('only pages of listed origins and of the server itself may call', async () 
   expect(await origin('http://a.example')).toEqual([403, null]);
   expect(await origin('null')).toEqual([403, null]);
   const open = await guarded(new HttpAccess(['*'], ['*']));
-  const answer = await open({ host: 'any', origin: 'https://b.example' });
-  expect([answer.status, answer.headers.get('access-control-allow-origin')]).toEqual([200, '*']);
+  const response = await open({ host: 'any', origin: 'https://b.example' });
+  expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([200, '*']);
 });
 
 test("without lists browsers may call under the server's names from its own pages; other programs are not restricted", async () => {

@@ -73,7 +73,7 @@ const REQUESTS: Readonly<Record<string, { finish(): Uint8Array }>> = {
   '/v3electionpb.Election/Observe': v3electionpb.LeaderRequest.encode({ name: key }),
 };
 
-/** Written down once more: the tests below ask whether a rule holds, not whether it is the right one. */
+/** Written down once more: the tests below check whether a rule holds, not whether it is the right one. */
 const OPEN = ['Auth/AuthStatus', 'Auth/Authenticate'].map((name) => `/etcdserverpb.${name}`);
 const FOR_USERS = ['Lease/LeaseKeepAlive', 'Lease/LeaseLeases', 'Cluster/MemberList', 'Maintenance/Status'].map(
   (name) => `/etcdserverpb.${name}`,
@@ -147,13 +147,13 @@ const silentStream = (end: (status?: CallStatus) => void): DuplexStream => ({
   end,
 });
 
-/** 'answered', or why not. */
+/** 'served', or why not. */
 async function asked(name: string, token?: string): Promise<string> {
   const method = present(methods.get(name), name);
   const request = REQUESTS[name]?.finish() ?? new Uint8Array(0);
   const context = call(token);
   try {
-    return (await outcome(method, request, context)) ?? 'answered';
+    return (await outcome(method, request, context)) ?? 'served';
   } catch (error) {
     if (error instanceof RequestError) return error.code;
     throw error;
@@ -196,36 +196,36 @@ const tried = [...GUARD_TABLE].filter(([name]) => !ELSEWHERE.has(name));
 
 test.each(tried)('%s: %s', async (name, rule) => {
   if (rule === 'open') {
-    // Without a request to speak of some refuse to answer, but not for who asks.
-    expect(['answered', 'authFailed']).toContain(await asked(name));
+    // Some reject the empty request, but not because of the caller.
+    expect(['served', 'authFailed']).toContain(await asked(name));
     return;
   }
   expect(await asked(name)).toBe('userEmpty');
   expect(await asked(name, 'forged.1')).toBe('invalidAuthToken');
   const isOpenToUsers = rule === 'user' || name.endsWith('/LeaseGrant');
-  expect(await asked(name, tokenOf('bob'))).toBe(isOpenToUsers ? 'answered' : 'permissionDenied');
+  expect(await asked(name, tokenOf('bob'))).toBe(isOpenToUsers ? 'served' : 'permissionDenied');
 });
 
 test('a certificate without a user gives access to the member list and status only', async () => {
   const { callers } = testAuth(member, { usesCertificates: true });
   const context = { ...call(undefined), commonName: 'health-check' };
-  const asks = async (name: string): Promise<unknown> => {
+  const sendTo = async (name: string): Promise<unknown> => {
     const method = intercept(name, { kind: 'unary', handler: () => new Uint8Array(0) }, guard(member, callers));
     return method.kind === 'unary' && (await method.handler(new Uint8Array(0), context));
   };
-  for (const name of ['Maintenance/Status', 'Cluster/MemberList']) await asks(`/etcdserverpb.${name}`);
-  await expect(asks('/etcdserverpb.Maintenance/Snapshot')).rejects.toMatchObject({ code: 'userNotFound' });
+  for (const name of ['Maintenance/Status', 'Cluster/MemberList']) await sendTo(`/etcdserverpb.${name}`);
+  await expect(sendTo('/etcdserverpb.Maintenance/Snapshot')).rejects.toMatchObject({ code: 'userNotFound' });
 });
 
 test('root may call methods whose rule depends on the request', async () => {
   for (const name of ['KV/Range', 'KV/Put', 'KV/Txn', 'Lease/LeaseTimeToLive', 'Auth/UserGet', 'Auth/RoleAdd']) {
-    expect(await asked(`/etcdserverpb.${name}`, tokenOf('root'))).toBe('answered');
+    expect(await asked(`/etcdserverpb.${name}`, tokenOf('root'))).toBe('served');
   }
 });
 
 const LATER = 'bobxxxxxxxxxxxxx.1000000';
 
-test.each([tokenOf('bob'), LATER])('what a conversation comes to is passed on: %s', async (token) => {
+test.each([tokenOf('bob'), LATER])('what a bidirectional stream comes to is passed on: %s', async (token) => {
   const { auth, authTracker, clock } = member;
   // Here the token is known only once this member has caught up.
   const readIndex = async (): Promise<void> => authTracker.tokens.assign(LATER, 'bob');
@@ -243,13 +243,13 @@ test.each([tokenOf('bob'), LATER])('what a conversation comes to is passed on: %
   await expect(served).rejects.toMatchObject({ code: 'noLeader' });
 });
 
-test.each(['nobody', 'bob'])('%s, who has no password, is answered no sooner than who has one', async (name) => {
+test.each(['nobody', 'bob'])('%s, who has no password, gets a response no sooner than a user who has one', async (name) => {
   const path = '/etcdserverpb.Auth/Authenticate';
   const { handler } = present(methods.get(path), path) as Extract<Method, { kind: 'unary' }>;
   const authenticate = async (): Promise<unknown> =>
     await handler(pb.AuthenticateRequest.encode({ name, password: 'x' }).finish(), call(undefined));
   await expect(authenticate()).rejects.toMatchObject({ code: 'authFailed' });
-  // Comparing a password with a hash needs a place in the queue, and the queue is full.
+  // Comparing a password with a hash needs a slot in the queue, and the queue is full.
   const others = Promise.allSettled(Array.from({ length: PASSWORDS_WAITING_MAX }, () => passwords.hash('x')));
   await expect(authenticate()).rejects.toMatchObject({ code: 'tooManyRequests' });
   await passwords.close();

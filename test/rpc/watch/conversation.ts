@@ -14,7 +14,7 @@ import { type Change, FakeHistory } from '../../watch/fake-history.ts';
 /** The wire's side of a stream. */
 export class FakeDuplexStream implements DuplexStream {
   readonly written: Bytes[] = [];
-  /** Lets so many messages through and answers the last of them with false. */
+  /** Lets so many messages through and returns false for the last of them. */
   credit = Number.POSITIVE_INFINITY;
   ended: CallStatus | 'ok' | undefined;
   failed: unknown;
@@ -152,7 +152,7 @@ export class Conversation {
   readonly observed: string[] = [];
   readonly stream = new FakeDuplexStream();
   readonly call = new FakeCall();
-  #heard = 0;
+  #seen = 0;
 
   constructor(options: ConversationOptions = {}) {
     this.clock = options.clock ?? new SimulatedClock();
@@ -176,7 +176,7 @@ export class Conversation {
       access: memberWatchAccess(member, testAuth(member).callers),
     };
     const method = watchMethod(watchOptions);
-    assert(method.kind === 'duplex', 'Watch is a conversation');
+    assert(method.kind === 'duplex', 'Watch is a bidirectional stream');
     this.store.start();
     void method.handler(this.stream, this.call);
   }
@@ -205,7 +205,7 @@ export class Conversation {
   }
 
   /** Everything that was written since the last call, after `ms` have passed and nothing changes any more. */
-  async hears(ms = 0): Promise<string[]> {
+  async receives(ms = 0): Promise<string[]> {
     return (await this.messages(ms)).map(describe);
   }
 
@@ -215,8 +215,8 @@ export class Conversation {
       this.clock.advance(1);
       await this.#rest();
     }
-    const fresh = this.stream.written.slice(this.#heard);
-    this.#heard = this.stream.written.length;
+    const fresh = this.stream.written.slice(this.#seen);
+    this.#seen = this.stream.written.length;
     return fresh.map(decode);
   }
 
@@ -235,7 +235,7 @@ export class Conversation {
   }
 }
 
-/** Everything queued in this turn has run. */
+/** Everything queued as a microtask has run. */
 export async function microtasks(): Promise<void> {
   for (let i = 0; i < 100; i++) await Promise.resolve();
 }

@@ -46,9 +46,9 @@ test.each([
     call.write(Buffer.from(pb.WatchRequest.encode({ create_request: { key: Buffer.from('a') } }).finish()));
     await created;
     expect(watchable.gauges).toMatchObject({ watchers: 1, watchStreams: 1 });
-    const answer = answerOf(call);
+    const response = answerOf(call);
     call.write(Buffer.alloc(REQUEST_BYTES_MAX + 1));
-    expect((await answer).code).toBe(8);
+    expect((await response).code).toBe(8);
     clock.advance(0);
     expect(watchable.gauges).toMatchObject({ watchers: 0, watchStreams: 0 });
   },

@@ -1,6 +1,6 @@
 /**
- * Watchers whose user may not read their range any more are ended, before anything more is told to them; the others go
- * on.
+ * Watchers whose user may not read their range any more are ended, before they get anything more; the others
+ * continue.
  */
 
 import { expect, test } from 'vitest';
@@ -31,7 +31,7 @@ async function watching(): Promise<{ member: FakeMember; talk: Conversation }> {
   talk.create({ key: 'b', watch_id: 1 });
   talk.create({ key: 'm', watch_id: 2 });
   talk.create({ key: 'a', range_end: 'f', watch_id: 3 });
-  await talk.hears();
+  await talk.receives();
   return { member, talk };
 }
 
@@ -41,50 +41,50 @@ test('a revoked permission ends its watchers, and their queued events are not se
   const { member, talk } = await watching();
   talk.write('b=1', 'm=1');
   change(member, revoke);
-  expect(await talk.hears()).toEqual([
+  expect(await talk.receives()).toEqual([
     `w1 rev=2 canceled '${DENIED}'`,
     `w3 rev=2 canceled '${DENIED}'`,
     'w2 rev=2 put m=1@2',
   ]);
   talk.write('b=2', 'm=2');
-  expect(await talk.hears()).toEqual(['w2 rev=3 put m=2@3']);
+  expect(await talk.receives()).toEqual(['w2 rev=3 put m=2@3']);
 });
 
 test('a deleted user ends the watchers', async () => {
   const { member, talk } = await watching();
   change(member, { kind: 'authUserDelete', name: 'alice' });
-  expect(await talk.hears()).toEqual([1, 2, 3].map((id) => `w${id} rev=1 canceled '${DENIED}'`));
+  expect(await talk.receives()).toEqual([1, 2, 3].map((id) => `w${id} rev=1 canceled '${DENIED}'`));
 });
 
-test('after a token has expired its watchers go on, but no new ones begin', async () => {
+test('after a token has expired its watchers continue, but no new ones begin', async () => {
   const { member, talk } = await watching();
   member.authTracker.tokens.forgetAll();
   change(member, { kind: 'authUserAdd', name: 'bob', passwordHash: '', noPassword: false });
   talk.write('b=1');
   talk.create({ key: 'c' });
-  expect((await talk.hears()).sort()).toEqual([
+  expect((await talk.receives()).sort()).toEqual([
     "w-1 rev=2 created canceled 'rpc error: code = Unauthenticated desc = etcdserver: invalid auth token'",
     'w1 rev=2 put b=1@2',
     'w3 rev=2 put b=1@2',
   ]);
 });
 
-test('a stream that has an event before its turn to check comes checks first', async () => {
+test('a stream that has an event before it was reviewed checks first', async () => {
   const { member, talk } = await watching();
-  // Time passes at each look, so no turn has any left.
+  // Time passes at each reading of the clock, so no slice has any left.
   let now = talk.clock.now();
   talk.clock.now = () => (now += 10);
   change(member, revoke);
   talk.write('b=1', 'm=1');
   await microtasks();
-  expect((await talk.hears()).sort()).toEqual([
+  expect((await talk.receives()).sort()).toEqual([
     `w1 rev=2 canceled '${DENIED}'`,
     'w2 rev=2 put m=1@2',
     `w3 rev=2 canceled '${DENIED}'`,
   ]);
 });
 
-test('very many streams check their watchers in turns, also when permissions change again meanwhile', () => {
+test('very many streams check their watchers in time slices, also when permissions change again meanwhile', () => {
   const clock = new SimulatedClock();
   let now = 0;
   clock.now = () => (now += 0.01);
@@ -96,20 +96,20 @@ test('very many streams check their watchers in turns, also when permissions cha
   expect(visited()).toBeGreaterThan(0);
   expect(visited()).toBeLessThan(500);
   review.changed();
-  let turns = 0;
-  for (; clock.nextAt() !== undefined; turns++) clock.step();
+  let iterations = 0;
+  for (; clock.nextAt() !== undefined; iterations++) clock.step();
   expect(visited()).toBe(1000);
-  expect(turns).toBeGreaterThan(5);
+  expect(iterations).toBeGreaterThan(5);
 });
 
 test('turning auth on ends the watchers without a user', async () => {
   const member = new FakeMember();
   const talk = new Conversation({ member });
   talk.create({ key: 'b', watch_id: 1 });
-  await talk.hears();
+  await talk.receives();
   people(member, {});
   change(member, { kind: 'authRoleAdd', role: 'any' });
-  expect(await talk.hears()).toEqual([
+  expect(await talk.receives()).toEqual([
     "w1 rev=1 canceled 'rpc error: code = InvalidArgument desc = etcdserver: user name is empty'",
   ]);
 });

@@ -27,11 +27,11 @@ class Bench {
   readonly #store = new WatchableStore(this.#history, this.clock);
 
   /** The responses to watchers on different streams for one put. */
-  told(value: string, watchers: readonly Partial<WatcherOptions>[]): WatchResponse[] {
-    return this.toldOf([{ type: 'put', key: 'k', value }], watchers);
+  received(value: string, watchers: readonly Partial<WatcherOptions>[]): WatchResponse[] {
+    return this.responsesTo([{ type: 'put', key: 'k', value }], watchers);
   }
 
-  toldOf(changes: readonly Change[], watchers: readonly Partial<WatcherOptions>[]): WatchResponse[] {
+  responsesTo(changes: readonly Change[], watchers: readonly Partial<WatcherOptions>[]): WatchResponse[] {
     const streams = watchers.map((options) => {
       const stream = this.#store.newWatchStream({ peer: '', user: '', readable() {} });
       stream.watch({ id: 0, range: { key: 'k', end: 'l' }, startRev: 0, options: { ...PLAIN, ...options } });
@@ -47,7 +47,7 @@ class Bench {
     const streams = [1, 2].map(() => this.#store.newWatchStream({ peer: '', user: '', readable() {} }));
     const watch = { id: 0, range: { key: 'k', end: undefined }, startRev: 2, options: PLAIN };
     if (!isMissed) for (const stream of streams) stream.watch(watch);
-    for (const value of values) this.toldOf([{ type: 'put', key: 'k', value }], []);
+    for (const value of values) this.responsesTo([{ type: 'put', key: 'k', value }], []);
     if (isMissed) for (const stream of streams) stream.watch(watch);
     this.#store.syncWatchers();
     return streams.map((stream) => values.flatMap(() => stream.take() ?? []));
@@ -63,8 +63,8 @@ const WITH_PREVIOUS = { prevKv: true };
 
 test('streams with the same events get the same bytes', () => {
   const bench = new Bench();
-  bench.told('old', []);
-  const [one, two, three] = bench.bodies(bench.told('new', [PLAIN_ONE, PLAIN_ONE, WITH_PREVIOUS]));
+  bench.received('old', []);
+  const [one, two, three] = bench.bodies(bench.received('new', [PLAIN_ONE, PLAIN_ONE, WITH_PREVIOUS]));
   expect(two).toBe(one);
   expect(three).not.toBe(one);
   const [plain, withPrevious] = [one, three].map((body) => pb.WatchResponse.decode(joined(body ?? [])));
@@ -95,7 +95,7 @@ test('a batch of history is written to pooled memory for its first stream only',
 test('a kept body is not used in a later term', () => {
   const header = { ...HEADER };
   const encoder = new ResponseEncoder(header);
-  const terms = new Bench().told('v', [PLAIN_ONE, PLAIN_ONE]).map((response) => {
+  const terms = new Bench().received('v', [PLAIN_ONE, PLAIN_ONE]).map((response) => {
     const body = encoder.message(response, 0);
     header.term++;
     return Number(pb.WatchResponse.decode(joined(body)).header?.raft_term);
@@ -105,14 +105,14 @@ test('a kept body is not used in a later term', () => {
 
 test('each put has its own content', () => {
   const bench = new Bench();
-  const bodies = ['a', 'b'].flatMap((value) => bench.bodies(bench.told(value, [PLAIN_ONE])));
+  const bodies = ['a', 'b'].flatMap((value) => bench.bodies(bench.received(value, [PLAIN_ONE])));
   const values = bodies.map((body) => pb.WatchResponse.decode(joined(body)).events?.[0]?.kv?.value ?? []);
   expect(values.map((value) => Buffer.from(value).toString())).toEqual(['a', 'b']);
 });
 
-test('a large pair is sent without a copy', () => {
+test('a large value is sent without a copy', () => {
   const bench = new Bench();
-  const [response] = bench.told('x'.repeat(PIECE_BYTES_MIN), [PLAIN_ONE]);
+  const [response] = bench.received('x'.repeat(PIECE_BYTES_MIN), [PLAIN_ONE]);
   const pair = response?.list.events[0]?.event.kv;
   const [body] = response === undefined ? [] : bench.bodies([response]);
   expect(piecesOf(body ?? [])).toContain(pair);
@@ -120,7 +120,7 @@ test('a large pair is sent without a copy', () => {
 
 test('watchers with ids share the body of a response', () => {
   const bench = new Bench();
-  const responses = bench.told('v', [PLAIN_ONE]);
+  const responses = bench.received('v', [PLAIN_ONE]);
   const [body] = bench.bodies(responses);
   const message = responses.flatMap((response) => piecesOf(bench.encoder.message(response, 300)));
   expect(piecesOf(message)[0]).toBe(piecesOf(body ?? [])[0]);

@@ -38,7 +38,7 @@ const fixture = new WireFixture((options) => new NativeServer(options));
 
 afterEach(() => fixture.end());
 
-/** A test must tell apart what is bounded from what grows with the attack: these send far more than this. */
+/** A test must distinguish what is bounded from what grows with the attack: these send far more than this. */
 const GROWTH_BYTES_MAX: number = 120 * 1024 * 1024;
 
 /** Serves, and lets `attack` begin. */
@@ -78,7 +78,7 @@ function rapidReset(from: number, calls: number): Buffer {
   return Buffer.concat(frames);
 }
 
-describe('floods are cut off', () => {
+describe('floods are disconnected', () => {
   test.each([
     ['PINGs', many(1000, ping), 'too_many_pings'],
     ['SETTINGS', many(1000, settings), 'too many SETTINGS'],
@@ -118,7 +118,7 @@ describe('floods are cut off', () => {
   test('unread acknowledgements', async () => {
     await underAttack(async (one, running) => {
       one.socket.pause();
-      // Every call forgives the PINGs before it; the answers pile up.
+      // Every call forgives the PINGs before it; the responses pile up.
       const frames: Buffer[] = [];
       for (let i = 0; i < 500; i++) frames.push(headersOf(2 * i + 1, '/nothing'), ping);
       one.send(...frames);
@@ -129,7 +129,7 @@ describe('floods are cut off', () => {
   });
 });
 
-test('PINGs during a large answer are allowed', async () => {
+test('PINGs during a large response are allowed', async () => {
   const large = unary(() => Buffer.alloc(20_000));
   const raw = await attacker(await fixture.serve({ [METHOD]: large }));
   const windowOf1000 = frame(FrameType.settings, 0, 0, Buffer.of(0, 4, 0, 0, 1000 >> 8, 1000 & 0xff));
@@ -162,7 +162,7 @@ describe('rules of the protocol', () => {
     ['a window of the connection beyond 2^31', windowUpdate(0, 2 ** 31 - 1), ErrorCode.flowControlError],
     ['a window opened by nothing', windowUpdate(0, 0), ErrorCode.protocolError],
     ['SETTINGS with a window beyond 2^31', frame(4, 0, 0, Buffer.of(0, 4, 0x80, 0, 0, 0)), ErrorCode.flowControlError],
-    ['SETTINGS cut off', frame(4, 0, 0, Buffer.alloc(5)), ErrorCode.frameSizeError],
+    ['SETTINGS truncated', frame(4, 0, 0, Buffer.alloc(5)), ErrorCode.frameSizeError],
     ['SETTINGS of a stream', frame(4, 0, 1, Buffer.alloc(0)), ErrorCode.protocolError],
     ['DATA of no stream', frame(0, 0, 0, Buffer.alloc(1)), ErrorCode.protocolError],
     ['DATA of a stream that never was', frame(0, 0, 9, Buffer.alloc(1)), ErrorCode.protocolError],
@@ -293,21 +293,21 @@ describe('clients that do not read', () => {
     for (let call = 0; call < 50; call++) raw.call(2 * call + 1, OTHER, bytes(''));
     while (written.length < 50) await new Promise(setImmediate);
     expect(Math.max(...written) * 1000).toBeLessThanOrEqual(limits.STREAM_QUEUED_BYTES_MAX);
-    // Trailers and headers need no window: a call without an answer is answered.
+    // Trailers and headers need no window: a call without a message completes.
     raw.call(1001, '/nothing', bytes(''));
     await raw.until(() => raw.frames.some(({ streamId }) => streamId === 1001));
     await expectServing(running);
   });
 
-  test('a client that sends requests and reads nothing is cut off at a limit', async () => {
+  test('a client that sends requests and reads nothing is disconnected at a limit', async () => {
     const large = Buffer.alloc(8 * 1024 * 1024);
     let asked = 0;
     const held = new HeldBytes(HELD_BYTES);
-    const answer = unary(() => {
+    const response = unary(() => {
       asked++;
       return large;
     });
-    const running = await fixture.serve({ [METHOD]: echo, [OTHER]: answer }, { held });
+    const running = await fixture.serve({ [METHOD]: echo, [OTHER]: response }, { held });
     const modest = await attacker(running);
     modest.socket.pause();
     modest.call(1, OTHER, bytes(''));
@@ -347,7 +347,7 @@ describe('clients that do not read', () => {
 });
 
 describe('slow clients', () => {
-  test('a client that sends only the preface is cut off', async () => {
+  test('a client that sends only the preface is disconnected', async () => {
     const clock = new SteppedClock();
     const running = await fixture.serve({ [METHOD]: echo }, { clock });
     const raw = await attacker(running, false);
@@ -363,12 +363,12 @@ describe('slow clients', () => {
     const cancelled = signal();
     const running = await fixture.serve(
       { [METHOD]: echo, [OTHER]: duplex((_, call) => call.onCancelled(() => cancelled.resolve())) },
-      // The client that is served answers from this very process, which may be held up.
+      // The client that is served runs in this very process, which may be held up.
       { keepaliveIntervalMs: 20, keepaliveTimeoutMs: 1000 },
     );
     const raw = await attacker(running);
     raw.call(1, OTHER);
-    // It answers nothing: the PING stays without an acknowledgement.
+    // It sends nothing: the PING stays without an acknowledgement.
     await raw.closed();
     expect(raw.frames.some(({ type }) => type === FrameType.ping)).toBe(true);
     await cancelled.promise;

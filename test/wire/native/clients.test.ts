@@ -1,4 +1,4 @@
-/** Real clients of other makes, where they are installed: what they ask is answered as they expect. */
+/** Real clients of other makes, where they are installed: they get the responses that they expect. */
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -43,16 +43,16 @@ test.each([0, 1000, 4096, 65_536])('a client of nghttp2 that keeps %d bytes of h
   const { port } = await fixture.serve({ [METHOD]: echo });
   const session = http2.connect(`http://127.0.0.1:${port}`, { settings: { headerTableSize } });
   fixture.atEnd(() => session.destroy());
-  const ask = async (): Promise<unknown> => {
+  const send = async (): Promise<unknown> => {
     const call = session.request({ ':method': 'POST', ':path': METHOD, 'content-type': 'application/grpc' });
     call.end(grpcMessage(bytes('hello'))).resume();
     const [trailers] = (await once(call, 'trailers')) as [http2.IncomingHttpHeaders];
     return trailers['grpc-status'];
   };
-  expect([await ask(), await ask()]).toEqual(['0', '0']);
-  // It may change its mind. The second answer comes after the server has heard of it.
+  expect([await send(), await send()]).toEqual(['0', '0']);
+  // It may change its mind. The second response comes after the server has processed it.
   await new Promise<void>((resolve) => session.settings({ headerTableSize: 100 }, () => resolve()));
-  expect([await ask(), await ask()]).toEqual(['0', '0']);
+  expect([await send(), await send()]).toEqual(['0', '0']);
 });
 
 test.skipIf(!hasTools('h2load'))('h2load: many connections with many calls each', async () => {

@@ -44,7 +44,7 @@ async function dial(): Promise<RawHttp2> {
   return raw;
 }
 
-async function expectAnswer(raw: RawHttp2, id: number): Promise<void> {
+async function expectResponse(raw: RawHttp2, id: number): Promise<void> {
   raw.call(id, METHOD, bytes('on with it'));
   await raw.until(() => raw.dataBytes(id) > 0);
 }
@@ -59,25 +59,25 @@ describe('after its own end', () => {
     raw.send(data(3, FrameFlag.endStream), late);
     await raw.until(() => raw.resetOf(3) !== undefined);
     expect(raw.resetOf(3)).toBe(ErrorCode.streamClosed);
-    await expectAnswer(raw, 5);
+    await expectResponse(raw, 5);
   });
 
   test('DATA on a stream that the client has ended or reset is rejected', async () => {
     const raw = await dial();
-    await expectAnswer(raw, 1);
+    await expectResponse(raw, 1);
     raw.call(3, OTHER);
     raw.send(cancel(3), data(1), data(3));
     await raw.until(() => raw.resetOf(3) !== undefined);
     expect([raw.resetOf(1), raw.resetOf(3)]).toEqual([ErrorCode.streamClosed, ErrorCode.streamClosed]);
-    await expectAnswer(raw, 5);
+    await expectResponse(raw, 5);
   });
 
   test.each([
-    ['of a stream that was answered', 3, ErrorCode.streamClosed],
+    ['of a completed stream', 3, ErrorCode.streamClosed],
     ['of a stream that was left out', 1, ErrorCode.protocolError],
   ])('HEADERS %s end the connection', async (_, id, code) => {
     const raw = await dial();
-    await expectAnswer(raw, 3);
+    await expectResponse(raw, 3);
     raw.send(headersOf(id, METHOD));
     await raw.closed();
     expect(raw.goAway?.code).toBe(code);
@@ -91,7 +91,7 @@ test('frames that were on their way when the server ended the stream are ignored
   // The oldest are not known any more.
   for (const id of [1, 3, 997, 999])
     raw.send(data(id), headersOf(id, METHOD), data(id, FrameFlag.endStream), cancel(id));
-  await expectAnswer(raw, 1001);
+  await expectResponse(raw, 1001);
   expect([1, 3, 997, 999].map((id) => raw.resetOf(id))).toEqual([0, 0, 0, 0]);
   expect(raw.goAway).toBeUndefined();
 });
@@ -111,7 +111,7 @@ describe('content-length', () => {
     raw.send(frame(FrameType.headers, FrameFlag.endHeaders, 3, http(promised)), data(3), data(3, FrameFlag.endStream));
     await raw.until(() => raw.resetOf(3) !== undefined);
     expect([raw.resetOf(1), raw.resetOf(3)]).toEqual([ErrorCode.protocolError, ErrorCode.protocolError]);
-    await expectAnswer(raw, 5);
+    await expectResponse(raw, 5);
   });
 
   test('content of the announced length is accepted', async () => {

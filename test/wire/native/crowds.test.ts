@@ -31,8 +31,8 @@ async function dial({ port }: Running): Promise<RawHttp2> {
   return raw;
 }
 
-/** The connection has survived: the next call on it is answered. */
-async function expectAnswer(raw: RawHttp2): Promise<void> {
+/** The connection has survived: the next call on it succeeds. */
+async function expectResponse(raw: RawHttp2): Promise<void> {
   raw.call(NEXT_ID, METHOD, bytes('still there?'));
   await raw.until(() => raw.dataBytes(NEXT_ID) > 0);
   expect(raw.goAway).toBeUndefined();
@@ -40,27 +40,27 @@ async function expectAnswer(raw: RawHttp2): Promise<void> {
 
 test('JSON requests, all of which are sent to HTTP/1', async () => {
   const raw = await dial(await fixture.serve({ [METHOD]: echo }, { http: async () => 'http1Only' }));
-  // One after the other: so many at once are more than one may ask.
+  // One after the other: so many at once are more than the limit.
   for (const id of IDS) {
     raw.send(
       frame(FrameType.headers, FrameFlag.endHeaders | FrameFlag.endStream, id, httpHeaders('POST', '/v3/kv/put')),
     );
     if (id % 50 === 1) await raw.until(() => raw.resetOf(id) !== undefined);
   }
-  await expectAnswer(raw);
+  await expectResponse(raw);
   expect(raw.resetOf(1)).toBe(ErrorCode.http11Required);
 });
 
-test('calls that end together because their client is gone, a few in each turn', async () => {
+test('calls that end together because their client is gone, a few in each iteration', async () => {
   const clock = new SteppedClock();
-  const turns = (): number => clock.delays.filter((delayMs) => delayMs === 0).length;
+  const iterations = (): number => clock.delays.filter((delayMs) => delayMs === 0).length;
   const [all, over] = [signal(), signal()];
   let begun = 0;
-  /** How many calls ended in each turn. */
+  /** How many calls ended in each iteration. */
   const ended = new Map<number, number>();
   const waiting = duplex((_, call) => {
     call.onEnded(() => {
-      ended.set(turns(), (ended.get(turns()) ?? 0) + 1);
+      ended.set(iterations(), (ended.get(iterations()) ?? 0) + 1);
       if (--begun === 0) over.resolve();
     });
     if (++begun === MANY) all.resolve();
@@ -68,7 +68,7 @@ test('calls that end together because their client is gone, a few in each turn',
   const raw = await dial(await fixture.serve({ [OTHER]: waiting }, { clock, streamsMax: MANY }));
   raw.send(...IDS.map((id) => headersOf(id, OTHER)));
   await all.promise;
-  // A turn has time for two looks at the clock.
+  // A slice has time for two readings of the clock.
   const now = clock.now();
   let looks = 0;
   clock.now = () => now + (SLICE_MS / 2) * looks++;
@@ -77,14 +77,14 @@ test('calls that end together because their client is gone, a few in each turn',
   expect(Math.max(...ended.values())).toBeLessThan(MANY / 10);
 });
 
-test('connections that begin or end together, a few in each turn', async () => {
+test('connections that begin or end together, a few in each iteration', async () => {
   const clock = new SteppedClock();
-  const turns = (): number => clock.delays.filter((delayMs) => delayMs === 0).length;
+  const iterations = (): number => clock.delays.filter((delayMs) => delayMs === 0).length;
   const [all, over] = [signal(), signal()];
-  /** How many began, and how many ended, in each turn. */
+  /** How many began, and how many ended, in each iteration. */
   const [begun, ended] = [new Map<number, number>(), new Map<number, number>()];
   const count = (counts: Map<number, number>): number => {
-    counts.set(turns(), (counts.get(turns()) ?? 0) + 1);
+    counts.set(iterations(), (counts.get(iterations()) ?? 0) + 1);
     return [...counts.values()].reduce((sum, one) => sum + one);
   };
   const waiting = duplex((_, call) => {
@@ -93,7 +93,7 @@ test('connections that begin or end together, a few in each turn', async () => {
     });
     if (count(begun) === CLIENTS) all.resolve();
   });
-  // A turn has time for two looks at the clock.
+  // A slice has time for two readings of the clock.
   let looks = 0;
   clock.now = () => (SLICE_MS / 2) * looks++;
   const running = await fixture.serve({ [OTHER]: waiting }, { clock });
@@ -117,15 +117,15 @@ test('calls that reach their deadlines together', async () => {
   await all.promise;
   clock.advance(limits.RESET_EARLY_MS);
   raw.send(...IDS.map(cancel));
-  await expectAnswer(raw);
+  await expectResponse(raw);
 });
 
-test('calls that are cancelled while their answers are on their way', async () => {
+test('calls that are cancelled while their responses are on their way', async () => {
   const raw = await dial(await fixture.serve({ [METHOD]: echo }));
   for (const id of IDS) raw.call(id, METHOD, bytes('x'));
   await raw.until(() => raw.dataBytes(NEXT_ID - 2) > 0);
   raw.send(...IDS.map(cancel));
-  await expectAnswer(raw);
+  await expectResponse(raw);
 });
 
 test('calls of an unknown method, and calls beyond the limit', async () => {
@@ -138,7 +138,7 @@ test('calls of an unknown method, and calls beyond the limit', async () => {
   await raw.until(() => raw.resetOf(NEXT_ID - 2) !== undefined);
   expect(raw.resetOf(NEXT_ID - 2)).toBe(ErrorCode.refusedStream);
   raw.send(cancel(MANY + 1));
-  await expectAnswer(raw);
+  await expectResponse(raw);
 });
 
 test('calls that cross GOAWAY do not end the open ones', async () => {
@@ -164,10 +164,10 @@ test('calls that cross GOAWAY do not end the open ones', async () => {
   await closed;
 });
 
-test('an answer of more than a quarter of a gigabyte', async () => {
+test('a response of more than a quarter of a gigabyte', async () => {
   const megabyte = Buffer.alloc(2 ** 20);
-  const answer = Array.from({ length: 270 }, () => megabyte);
-  const { port } = await fixture.serve({ [METHOD]: unary(() => answer) });
+  const response = Array.from({ length: 270 }, () => megabyte);
+  const { port } = await fixture.serve({ [METHOD]: unary(() => response) });
   const session = connect(`http://127.0.0.1:${port}`, { settings: { initialWindowSize: 2 ** 30 } });
   fixture.atEnd(() => session.destroy());
   session.on('connect', () => session.setLocalWindowSize(2 ** 30));

@@ -1,6 +1,6 @@
 /**
  * The two servers behind the wire port, side by side: the same conversations, from a seed, with a client of another
- * make (node:http2), and the same answers: status of HTTP and of gRPC, message, messages, and what the handlers saw.
+ * make (node:http2), and the same responses: status of HTTP and of gRPC, message, messages, and what the handlers saw.
  */
 
 import * as http2 from 'node:http2';
@@ -64,7 +64,7 @@ afterAll(async () => {
 
 interface Conversation {
   readonly headers: Readonly<Record<string, string>>;
-  /** The body as it is sent, in these pieces. */
+  /** The body as it is sent, in these chunks. */
   readonly body: readonly Buffer[];
 }
 

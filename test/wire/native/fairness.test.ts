@@ -1,5 +1,5 @@
 /**
- * One connection, ten large answers and a small event: the event does not wait for them. And what all streams share is
+ * One connection, ten large responses and a small event: the event does not wait for them. And what all streams share is
  * not copied.
  */
 
@@ -18,7 +18,7 @@ const READERS = 10;
 const LARGE_BYTES: number = 5 * 1024 * 1024;
 const EVENT = 2 * READERS + 1;
 
-test('beside ten answers of 5 MB an event waits for one frame of each', async () => {
+test('beside ten responses of 5 MB an event waits for one frame of each', async () => {
   const large = Buffer.alloc(LARGE_BYTES);
   const watchers: SendStream[] = [];
   const running = await fixture.serve({

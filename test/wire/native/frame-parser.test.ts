@@ -61,9 +61,9 @@ const anyFrame = fc.oneof(
   }),
 );
 
-/** Cuts at the given places, taken modulo what there is. */
+/** Splits at the given offsets, taken modulo what there is. */
 function cut(whole: Buffer, places: readonly number[]): Buffer[] {
-  const at = places.map((place) => place % (whole.length + 1)).sort((a, b) => a - b);
+  const at = places.map((position) => position % (whole.length + 1)).sort((a, b) => a - b);
   return [...at, whole.length].map((end, index) => Buffer.from(whole.subarray(at[index - 1] ?? 0, end)));
 }
 
@@ -124,7 +124,7 @@ describe('frames', () => {
     ['a preface that is none', Buffer.from('PRI * HTTP/1.1')],
     ['a frame larger than allowed', Buffer.concat([PREFACE, Buffer.of(0, 0x40, 1, 4, 0, 0, 0, 0, 0)])],
     ['padding beyond the payload', Buffer.concat([PREFACE, frame(0, FrameFlag.padded, 1, Buffer.of(2, 0))])],
-    ['padding without room for its length', Buffer.concat([PREFACE, frame(0, FrameFlag.padded, 1, Buffer.alloc(0))])],
+    ['padding without space for its length', Buffer.concat([PREFACE, frame(0, FrameFlag.padded, 1, Buffer.alloc(0))])],
   ])('%s is refused', (_, input) => {
     expect(() => new FrameParser(new Notes()).feed(input)).toThrow(ConnectionError);
   });

@@ -136,10 +136,10 @@ describe('invalid blocks', () => {
   test.each([
     ['an index of nothing', '80'],
     ['an index beyond the tables', 'be'],
-    ['a number cut off', 'ff'],
+    ['a number truncated', 'ff'],
     ['a number without end', 'ffffffffffffffff7f'],
-    ['a name cut off', '400a6375'],
-    ['a value cut off', '0085'],
+    ['a name truncated', '400a6375'],
+    ['a value truncated', '0085'],
     ['a length beyond everything', '007fffffff7f'],
     ['a table larger than allowed', '3fe21f'],
     ['a size of the table after a field', '8220'],

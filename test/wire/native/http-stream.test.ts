@@ -1,4 +1,4 @@
-/** Plain HTTP over our HTTP/2, asked by Node's own client: what HTTP/1 answers on the same port, it answers too. */
+/** Plain HTTP over our HTTP/2, with Node's own client: it serves what HTTP/1 serves on the same port. */
 
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from 'node:http2';
@@ -43,19 +43,19 @@ function dial(port: number): ClientHttp2Session {
   return session;
 }
 
-interface Answer {
+interface HttpResult {
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
 }
 
-async function ask(session: ClientHttp2Session, path: string, method = 'GET', body?: string): Promise<Answer> {
+async function send(session: ClientHttp2Session, path: string, method = 'GET', body?: string): Promise<HttpResult> {
   const request = session.request({ ':path': path, ':method': method }, { endStream: body === undefined });
   if (body !== undefined) request.end(body);
   const [headers] = (await once(request, 'response')) as [IncomingHttpHeaders];
   return { headers, body: await text(request) };
 }
 
-test('HTTP/2 gives the same answers as HTTP/1, beside gRPC', async () => {
+test('HTTP/2 gives the same responses as HTTP/1, beside gRPC', async () => {
   const failing: HttpHandler = () => {
     throw new Error('no');
   };
@@ -65,7 +65,7 @@ test('HTTP/2 gives the same answers as HTTP/1, beside gRPC', async () => {
     '/empty': () => ({ status: 204, body: '' }),
   });
   const session = dial(port);
-  const found = await ask(session, '/hello?who=you');
+  const found = await send(session, '/hello?who=you');
   expect(found.body).toBe('hello you');
   expect(found.headers).toMatchObject({
     ':status': 200,
@@ -73,11 +73,11 @@ test('HTTP/2 gives the same answers as HTTP/1, beside gRPC', async () => {
     'content-length': '9',
     'access-control-allow-origin': '*',
   });
-  expect(await ask(session, '/hello', 'HEAD')).toMatchObject({ headers: { ':status': 200 }, body: '' });
-  expect(await ask(session, '/hello', 'POST', 'x'.repeat(100_000))).toMatchObject({ headers: { ':status': 405 } });
-  expect(await ask(session, '/none')).toMatchObject({ headers: { ':status': 404 }, body: '404 page not found\n' });
-  expect(await ask(session, '/fails')).toMatchObject({ headers: { ':status': 500 } });
-  expect(await ask(session, '/empty')).toMatchObject({ headers: { ':status': 204 }, body: '' });
+  expect(await send(session, '/hello', 'HEAD')).toMatchObject({ headers: { ':status': 200 }, body: '' });
+  expect(await send(session, '/hello', 'POST', 'x'.repeat(100_000))).toMatchObject({ headers: { ':status': 405 } });
+  expect(await send(session, '/none')).toMatchObject({ headers: { ':status': 404 }, body: '404 page not found\n' });
+  expect(await send(session, '/fails')).toMatchObject({ headers: { ':status': 500 } });
+  expect(await send(session, '/empty')).toMatchObject({ headers: { ':status': 204 }, body: '' });
   const client = new WireClient(port);
   cleanups.push(() => client.close());
   expect(await client.unary(METHOD, bytes('still'))).toMatchObject({ code: 0, messages: [bytes('still')] });
@@ -90,9 +90,9 @@ test('a body larger than the windows arrives whole, and does not delay small one
   const first = session.request({ ':path': '/large' });
   await once(first, 'response');
   // The first one is not read yet, and its window is used up.
-  expect((await ask(session, '/hello')).body).toBe('hello ');
+  expect((await send(session, '/hello')).body).toBe('hello ');
   expect(await text(first)).toBe(large);
-  const bodies = await Promise.all([1, 2, 3].map(() => ask(session, '/large')));
+  const bodies = await Promise.all([1, 2, 3].map(() => send(session, '/large')));
   expect(bodies.map(({ body }) => body === large)).toEqual([true, true, true]);
 });
 
@@ -118,8 +118,8 @@ test('a request that is reset leaves nothing behind', async () => {
   await once(large, 'response');
   large.close(constants.NGHTTP2_CANCEL);
   given.resolve();
-  expect((await ask(session, '/hello')).body).toBe('hello ');
-  // Nothing is under way: a close with time to spare waits for nobody.
+  expect((await send(session, '/hello')).body).toBe('hello ');
+  // Nothing is in flight: a close with time to spare waits for nobody.
   await clientPort.close(60_000);
 });
 
@@ -132,7 +132,7 @@ test('the number of running requests on a connection is limited', async () => {
     },
   });
   const session = dial(port);
-  const all = Array.from({ length: HTTP_STREAMS_MAX }, () => ask(session, '/late'));
+  const all = Array.from({ length: HTTP_STREAMS_MAX }, () => send(session, '/late'));
   const beyond = session.request({ ':path': '/late' });
   const [error] = (await once(beyond, 'error').catch((reason: unknown) => [reason])) as [Error];
   expect(beyond.rstCode).toBe(constants.NGHTTP2_REFUSED_STREAM);
@@ -141,5 +141,5 @@ test('the number of running requests on a connection is limited', async () => {
   expect((await Promise.all(all)).map(({ body }) => body)).toEqual(
     Array.from({ length: HTTP_STREAMS_MAX }, () => 'late'),
   );
-  expect((await ask(session, '/late')).body).toBe('late');
+  expect((await send(session, '/late')).body).toBe('late');
 });

@@ -53,7 +53,7 @@ test('an announced length takes no memory', () => {
   expect(reader.waitingBytes).toBe(8);
 });
 
-test('a message in one piece is recognized', () => {
+test('a message in one chunk is recognized', () => {
   expect(isOneMessage(grpcMessage(Buffer.from('abc')))).toBe(true);
   expect(isOneMessage(grpcMessage(Buffer.alloc(0)))).toBe(true);
   expect(isOneMessage(Buffer.concat([grpcMessage(Buffer.from('abc')), Buffer.alloc(1)]))).toBe(false);
@@ -64,8 +64,8 @@ test('a message in one piece is recognized', () => {
 
 test('queued messages go out in order, in steps of any size', async () => {
   const large = Buffer.alloc(UNCOPIED_BYTES_MIN + 100, 'large');
-  const piece = fc.oneof(message, fc.constant(large));
-  const queued = fc.oneof(piece, fc.array(piece, { maxLength: 4 }));
+  const chunk = fc.oneof(message, fc.constant(large));
+  const queued = fc.oneof(chunk, fc.array(chunk, { maxLength: 4 }));
   await fc.assert(
     fc.asyncProperty(fc.array(queued, { maxLength: 6 }), numbers, async (messages, steps) => {
       const queue = new SendQueue();
@@ -102,14 +102,14 @@ test('large payloads are not copied, small ones are joined', async () => {
   output.add(large, 0, large.length);
   output.add(Buffer.from('last'), 0, 4);
   const socket = new PassThrough();
-  const pieces: unknown[] = [];
+  const chunks: unknown[] = [];
   socket._write = (chunk: unknown, _encoding, done): void => {
-    pieces.push(chunk);
+    chunks.push(chunk);
     done();
   };
   await new Promise<void>((resolve) => output.writeTo(socket, resolve));
-  expect(pieces).toHaveLength(3);
-  expect(pieces[1]).toBe(large);
+  expect(chunks).toHaveLength(3);
+  expect(chunks[1]).toBe(large);
 });
 
 /** The bytes that a socket gets, after which the buffers are used again. */

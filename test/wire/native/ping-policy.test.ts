@@ -25,23 +25,23 @@ test('data from the server removes the strikes', () => {
   }
 });
 
-test('a silent client gets a PING, and is cut off if it stays silent', () => {
+test('a silent client gets a PING, and is disconnected if it stays silent', () => {
   const clock = new SimulatedClock();
-  const told: string[] = [];
+  const received: string[] = [];
   const keepalive = new Keepalive(clock, {
     intervalMs: 100,
     timeoutMs: 20,
-    ping: () => told.push(`ping ${clock.now()}`),
-    cut: () => told.push(`cut ${clock.now()}`),
+    ping: () => received.push(`ping ${clock.now()}`),
+    cut: () => received.push(`cut ${clock.now()}`),
   });
   clock.advance(50);
   keepalive.heard();
   clock.advance(150);
   keepalive.heard();
   clock.advance(119);
-  expect(told).toEqual(['ping 200']);
+  expect(received).toEqual(['ping 200']);
   clock.advance(200);
-  expect(told).toEqual(['ping 200', 'ping 320', 'cut 340']);
+  expect(received).toEqual(['ping 200', 'ping 320', 'cut 340']);
 });
 
 test('with an interval of 0 there are no PINGs', () => {

@@ -1,4 +1,4 @@
-/** Windows that are used up hold back data, and nothing else: who has no data to send goes on. */
+/** Windows that are used up hold back data, and nothing else: a stream without data continues. */
 
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { Duplex } from 'node:stream';
@@ -28,7 +28,7 @@ const GREETING: Buffer = Buffer.concat([
   frame(FrameType.settings, 0, 0, Buffer.of(0, 4, 0x40, 0, 0, 0)),
 ]);
 
-/** A socket whose system takes what is written only when told. */
+/** A socket whose system takes what is written only on demand. */
 class HeldSocket extends Duplex {
   readonly written: Buffer[] = [];
   #taken: (() => void) | undefined;
@@ -40,7 +40,7 @@ class HeldSocket extends Duplex {
     this.#taken = taken;
   }
 
-  /** Takes the oldest piece that waits. */
+  /** Takes the oldest chunk that waits. */
   async takeOne(): Promise<void> {
     const taken = this.#taken;
     this.#taken = undefined;
@@ -82,7 +82,7 @@ test('an error reaches a client whose window is used up', async () => {
     Buffer.concat([headersOf(id, path), frame(FrameType.data, FrameFlag.endStream, id, grpcMessage(bytes('')))]);
   socket.push(Buffer.concat([GREETING, request(1, OTHER), request(3, METHOD)]));
   await asked.promise;
-  // The last piece that the window allows is on its way when the other call fails.
+  // The last chunk that the window allows is on its way when the other call fails.
   while (Buffer.concat(socket.written).length < WINDOW_BYTES) await socket.takeOne();
   fail.resolve();
   for (let i = 0; i < 5; i++) await new Promise(setImmediate);
@@ -90,7 +90,7 @@ test('an error reaches a client whose window is used up', async () => {
   expect(Buffer.concat(socket.written).toString('latin1')).toContain('key is not provided');
 });
 
-test('an HTTP answer without a body needs no window', async () => {
+test('an HTTP response without a body needs no window', async () => {
   const { port } = await fixture.serve(
     { [METHOD]: unary(() => Buffer.alloc(2 * WINDOW_BYTES)) },
     { http: () => Promise.resolve({ status: 204, body: '' }) },
@@ -109,14 +109,14 @@ test('an HTTP answer without a body needs no window', async () => {
 });
 
 test('a client can end a call although the window is used up', async () => {
-  let heard = Buffer.alloc(0);
+  let seen = Buffer.alloc(0);
   // A server that takes everything, and allows no more than HTTP/2 does from the start.
   const server = createServer((socket) => {
     fixture.atEnd(() => void socket.destroy());
     socket.on('error', () => {});
     socket.write(frame(FrameType.settings, 0, 0, Buffer.of(0, 4, 0x40, 0, 0, 0)));
     socket.on('data', (data) => {
-      heard = Buffer.concat([heard, data]);
+      seen = Buffer.concat([seen, data]);
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -124,17 +124,17 @@ test('a client can end a call although the window is used up', async () => {
   fixture.atEnd(() => void server.close());
   const quiet = connection.call(OTHER, NOBODY);
   connection.call(METHOD, NOBODY).write(Buffer.alloc(2 * WINDOW_BYTES));
-  while (heard.length < WINDOW_BYTES) await new Promise(setImmediate);
+  while (seen.length < WINDOW_BYTES) await new Promise(setImmediate);
   quiet.end();
-  while (!heard.includes(frame(FrameType.data, FrameFlag.endStream, quiet.id, Buffer.alloc(0)))) {
+  while (!seen.includes(frame(FrameType.data, FrameFlag.endStream, quiet.id, Buffer.alloc(0)))) {
     await new Promise(setImmediate);
   }
 });
 
 test('a connection without stream ids left finishes its calls', async () => {
   const asked = signal();
-  const answer = signal<Uint8Array>();
-  const { port } = await fixture.serve({ [METHOD]: unary(() => (asked.resolve(), answer.promise)) });
+  const response = signal<Uint8Array>();
+  const { port } = await fixture.serve({ [METHOD]: unary(() => (asked.resolve(), response.promise)) });
   const closed = signal<string>();
   const connection = open(port, { firstStreamId: 2 ** 31 - 3, onClosed: closed.resolve });
   const questions = [connection.ask(METHOD, bytes('1'), 20_000)];
@@ -143,7 +143,7 @@ test('a connection without stream ids left finishes its calls', async () => {
   expect(connection.isOpen).toBe(false);
   expect(() => connection.call(METHOD, NOBODY)).toThrow('all its calls');
   await asked.promise;
-  answer.resolve(bytes('answered'));
-  expect((await Promise.all(questions)).map(text)).toEqual(['answered', 'answered']);
+  response.resolve(bytes('served'));
+  expect((await Promise.all(questions)).map(text)).toEqual(['served', 'served']);
   expect(await closed.promise).toContain('all its calls');
 });
