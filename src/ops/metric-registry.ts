@@ -10,6 +10,8 @@
  */
 
 import type { Registry } from 'prom-client';
+import { REAL_CLOCK } from '../clock/index.ts';
+import { Slices } from '../scheduler/index.ts';
 import { Histogram } from './histogram.ts';
 
 /** Label values, in the order of the metric's label names, and the value. */
@@ -25,9 +27,6 @@ export interface Family {
 
 /** Adds a measurement, in the unit at the end of the metric's name. */
 export type Observe = (value: number, times?: number) => void;
-
-/** The text is made in slices of this length, so that a scrape does not delay writes. */
-const SLICE_MS = 4;
 
 /** A line of a table: constant labels, and a number that is read. */
 export interface Row {
@@ -111,12 +110,10 @@ export class MetricRegistry {
     this.#library ??= loadLibrary();
     const library = await this.#library;
     const parts: string[] = [];
-    let until = performance.now() + SLICE_MS;
+    const slices = new Slices(REAL_CLOCK);
     for (const family of this.#families) {
       parts.push(await family(library));
-      if (performance.now() < until) continue;
-      await new Promise((resolve) => setImmediate(resolve));
-      until = performance.now() + SLICE_MS;
+      if (slices.isOver) await slices.next();
     }
     return `${parts.join('\n')}\n`;
   }

@@ -10,7 +10,7 @@
  */
 
 import { randomInt } from 'node:crypto';
-import { type Bytes, type Clock, RequestError, Status } from '../base/index.ts';
+import { type Bytes, type Clock, RequestError, STEP_RECORDS, Status } from '../base/index.ts';
 import {
   encodeAuthenticate,
   encodeUserAdd,
@@ -44,8 +44,6 @@ const AUTHENTICATE_TRIES_MAX = 10;
 
 /** etcd's response from a member that has only the public key. */
 const VERIFY_ONLY = { code: Status.unknown, message: 'auth: token signing attempted with verify-only key' };
-
-const ITEMS_PER_LOOK = 64;
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const TOKEN_LETTERS = 16;
@@ -214,7 +212,7 @@ class AuthService {
   async #list<T>(items: readonly T[], encoded: (item: T) => Bytes): Promise<Message> {
     const header = headerOf(this.#member);
     const writer = new ProtoWriter();
-    await inSlices(this.#options.clock, items, ITEMS_PER_LOOK, (item) => writer.bytesField(2, encoded(item)));
+    await inSlices(this.#options.clock, items, STEP_RECORDS, (item) => writer.bytesField(2, encoded(item)));
     writeHeader(writer, header);
     return writer.finish();
   }

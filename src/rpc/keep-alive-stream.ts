@@ -10,7 +10,8 @@
 
 import { type Bytes, type Clock, RequestError, Status } from '../base/index.ts';
 import { decodeLeaseKeepAlive, encodeLeaseResponse, ProtocolError } from '../codec/index.ts';
-import { type Member, nextTick, Slices } from '../node/index.ts';
+import { type Member } from '../node/index.ts';
+import { nextTick, Slices } from '../scheduler/index.ts';
 import type { CallContext, CallStatus, DuplexStream } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerOf } from './header.ts';

@@ -8,7 +8,8 @@
 
 import { type Bytes, type Clock, RequestError, STORAGE_VERSION } from '../base/index.ts';
 import { ProtoWriter, writeHeader } from '../codec/index.ts';
-import { type Member, Slices } from '../node/index.ts';
+import { type Member } from '../node/index.ts';
+import { Slices } from '../scheduler/index.ts';
 import { type SavedSnapshot } from '../snapshot/index.ts';
 import { type CallContext, type Message, type Method, type SendStream, Writable } from '../wire/index.ts';
 import { headerOf } from './header.ts';

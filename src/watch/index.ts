@@ -1,10 +1,10 @@
 /** Watchers, and the delivery of events up to each stream's channel. Start at watchable-store.ts. */
 
+export type { ApplyBackpressure } from './backpressure.ts';
 export type { ReplicaDescription, WatcherDescription } from './describe.ts';
 export { type EventList, SharedEvent } from './event-list.ts';
 export * from './limits.ts';
 export { WATCH_LATENCY_BOUNDS_MS, type WatchGauges, type WatchLatencies } from './metrics.ts';
-export type { Pace } from './pace.ts';
 export { ALL_WATCHERS, type WatchResponse } from './watch-response.ts';
 export {
   AUTO_WATCH_ID,

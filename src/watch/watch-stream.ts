@@ -208,7 +208,7 @@ export class WatchStream implements WatcherStream {
   }
 
   queueProgressForAll(revision: number): void {
-    assert(this.#queuedProgressRev === 0, 'two answers for all watchers of a stream');
+    assert(this.#queuedProgressRev === 0, 'two progress notifications for all watchers of a stream');
     this.#queuedProgressRev = revision;
     this.#pushNotice('progress', [], revision);
   }

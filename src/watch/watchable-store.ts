@@ -22,6 +22,7 @@ import {
   type Timer,
 } from '../base/index.ts';
 import type { History, RevisionEvents } from '../mvcc/index.ts';
+import { ApplyBackpressure } from './backpressure.ts';
 import {
   describeReplicas,
   describeSlowest,
@@ -37,7 +38,6 @@ import type { WatchGauges } from './metrics.ts';
 import { WatchLatencies } from './metrics.ts';
 import { moveVictims } from './move-victims.ts';
 import { Notifier } from './notify.ts';
-import { Pace } from './pace.ts';
 import { ProgressRequests, progress } from './progress.ts';
 import { WatcherSync } from './sync-watchers.ts';
 import { WatchStream } from './watch-stream.ts';
@@ -71,7 +71,7 @@ export class WatchableStore implements Watchable {
   /** The sender records these. */
   readonly delays: WatchLatencies = new WatchLatencies();
   /** The applier consults this. */
-  readonly pace: Pace;
+  readonly pace: ApplyBackpressure;
   /** The sender sets this. */
   sendTurns: SendTurns = { given: 0, wanted: 0 };
   readonly #history: History;
@@ -98,7 +98,7 @@ export class WatchableStore implements Watchable {
     this.#states = new WatcherStates(clock, history.currentRevision);
     this.#large = new LargeRevisions(history, clock, limits.readMax);
     this.#notifier = new Notifier(this.#states, this.#large, limits.notifiedMax);
-    this.pace = new Pace(clock, {
+    this.pace = new ApplyBackpressure(clock, {
       queued: () => this.#notifier.queued,
       sent: () => this.gauges.eventsTotal,
       waiting: () => this.sendTurns.wanted - this.sendTurns.given,

@@ -33,18 +33,21 @@ function streamOf(startOf: (id: number) => number) {
   return { clock, stream, marks, read, put };
 }
 
-test.each(['k', 'other'])('watchers get their own progress notifications in slices, and again after a put of %s', (key) => {
-  const { clock, stream, marks, read, put } = streamOf((id) => (id === 1 ? 1 : 0));
-  stream.requestProgressAll();
-  expect(read()).toBeLessThanOrEqual(SLICE);
-  put(key);
-  stream.requestProgressAll();
-  for (let turn = 0; turn < 30; turn++) {
+test.each(['k', 'other'])(
+  'watchers get their own progress notifications in slices, and again after a put of %s',
+  (key) => {
+    const { clock, stream, marks, read, put } = streamOf((id) => (id === 1 ? 1 : 0));
+    stream.requestProgressAll();
     expect(read()).toBeLessThanOrEqual(SLICE);
-    clock.advance(1);
-  }
-  expect([...marks]).toEqual(IDS.slice(1).map((id) => [id, 2]));
-});
+    put(key);
+    stream.requestProgressAll();
+    for (let turn = 0; turn < 30; turn++) {
+      expect(read()).toBeLessThanOrEqual(SLICE);
+      clock.advance(1);
+    }
+    expect([...marks]).toEqual(IDS.slice(1).map((id) => [id, 2]));
+  },
+);
 
 test('the progress notification for all ends those for each', () => {
   const { clock, stream, marks, read } = streamOf((id) => (id === 1 ? 1 : 0));

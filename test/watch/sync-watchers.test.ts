@@ -332,7 +332,8 @@ test('when a snapshot replaces the store, watchers become unsynced in several st
     for (let response = takeResponse(stream); response !== undefined; response = takeResponse(stream)) {
       const { events, kind, revision, watchers } = response;
       const revisions = events.map(({ event }) => event.main);
-      if (kind === 'events') for (const { id } of watchers) received.set(id, [...(received.get(id) ?? []), ...revisions]);
+      if (kind === 'events')
+        for (const { id } of watchers) received.set(id, [...(received.get(id) ?? []), ...revisions]);
       else if (watchers.length === 0) hasResponse = revision === 3;
     }
   }

@@ -125,7 +125,15 @@ export class WatchModel {
     const before = reader.received.get(result.id);
     assert(before === undefined || before.compacted, `id ${result.id} was given twice`);
     const start = startRev === 0 ? this.rev + 1 : startRev;
-    reader.received.set(result.id, { range, startRev: start, options, cursor: 0, last: 0, progressRev: 0, compacted: false });
+    reader.received.set(result.id, {
+      range,
+      startRev: start,
+      options,
+      cursor: 0,
+      last: 0,
+      progressRev: 0,
+      compacted: false,
+    });
     this.#read();
   }
 
@@ -220,7 +228,8 @@ export class WatchModel {
 
   #look(reader: Reader, response: TakenResponse, watchId: number): void {
     if (watchId === ALL_WATCHERS) {
-      for (const received of reader.received.values()) if (!received.compacted) this.#progressRev(received, response.revision);
+      for (const received of reader.received.values())
+        if (!received.compacted) this.#progressRev(received, response.revision);
       if (response.revision >= reader.awaited) reader.awaited = 0;
       return;
     }
@@ -257,7 +266,10 @@ export class WatchModel {
     assert(revision >= received.progressRev, 'a progress notification that goes back');
     assert(revision >= received.startRev - 1, 'a progress notification below the start');
     const missing = this.#next(received, revision);
-    assert(missing === undefined, `a progress notification at ${revision}, though ${position(missing)} was not delivered`);
+    assert(
+      missing === undefined,
+      `a progress notification at ${revision}, though ${position(missing)} was not delivered`,
+    );
     received.progressRev = revision;
   }
 

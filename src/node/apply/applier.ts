@@ -22,7 +22,7 @@ import { type Applied, decodeMembershipChange, type MachineRequest } from '../..
 import type { CompactionJob } from '../../mvcc/index.ts';
 import type { Entry, Position } from '../../raft/index.ts';
 import { nextTick } from '../../scheduler/index.ts';
-import type { Pace, WatchableStore } from '../../watch/index.ts';
+import type { ApplyBackpressure, WatchableStore } from '../../watch/index.ts';
 import type { CompactionResult, Outcome } from '../member.ts';
 import type { Asked, Proposer } from '../propose/proposer.ts';
 import { IndexWaiters } from '../read/index-waiters.ts';
@@ -36,7 +36,7 @@ export interface ApplierOptions {
   readonly clock: Clock;
   readonly state: AppliedState;
   readonly watchers: Pick<WatchableStore, 'notify' | 'afterNotified'>;
-  readonly pace: Pick<Pace, 'shouldWait' | 'onceSent'>;
+  readonly pace: Pick<ApplyBackpressure, 'shouldWait' | 'onceSent'>;
   /** May have decoded an entry's request already, and receives its outcome. */
   readonly proposals: Pick<Proposer, 'own' | 'settle'>;
   /** Starts the removal that a compaction requests; resolves when it is done. */

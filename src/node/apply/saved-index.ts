@@ -14,7 +14,7 @@
  * If one is corrupt, the saved index is removed, so that the next start finds the damage, too, and says what to do.
  */
 
-import { type Bytes, bytesOf, type Clock, EMPTY_BYTES, keyOf, type Logger } from '../../base/index.ts';
+import { type Bytes, bytesOf, type Clock, EMPTY_BYTES, keyOf, type Logger, STEP_ITEMS } from '../../base/index.ts';
 import type { Store } from '../../mvcc/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 import {
@@ -33,8 +33,6 @@ import type { StoreParts } from './replaceable-store.ts';
 const NOTE = 'index';
 /** For each millisecond of saving while the member serves, this many pass without. */
 const PAUSE_FACTOR = 9;
-/** Keys that are looked at between two looks at the clock, when compactions are repeated. */
-const KEYS_PER_STEP = 1000;
 
 /** While the member serves, the index is saved if this many records have come or gone, and this part of all. */
 const CHANGED_MIN = 10_000;
@@ -253,7 +251,7 @@ export class SavedIndex {
     } finally {
       snapshot.close();
     }
-    while (!saved.compact(KEYS_PER_STEP, (main, sub) => totals.remove(main, sub))) await slices.next();
+    while (!saved.compact(STEP_ITEMS, (main, sub) => totals.remove(main, sub))) await slices.next();
     store.restoreDone(backend.mark);
     const { compactRevision, finishedCompactRevision } = backend.mark;
     const { count } = backend.totals;

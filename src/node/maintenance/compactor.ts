@@ -4,12 +4,10 @@
  * continued at the next start.
  */
 
-import type { Clock, Failpoints } from '../../base/index.ts';
+import { type Clock, type Failpoints, STEP_RECORDS } from '../../base/index.ts';
 import type { CompactionJob } from '../../mvcc/index.ts';
 import { pause, Slices } from '../../scheduler/index.ts';
 
-/** Keys looked at between two looks at the clock. */
-const STEP_KEYS = 128;
 /** The shortest pause while a snapshot or a read keeps a job waiting. */
 const BLOCKED_PAUSE_MS = 10;
 
@@ -78,7 +76,7 @@ export class Compactor {
         }
         const stepped = clock.now();
         failpoints?.hit('compactAfterAcquiredBatchTxLock');
-        const keysMax = Math.min(left, STEP_KEYS);
+        const keysMax = Math.min(left, STEP_RECORDS);
         done = job.step(keysMax, failpoints);
         left -= keysMax;
         failpoints?.hit('compactBeforeCommitBatch');

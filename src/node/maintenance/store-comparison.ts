@@ -18,8 +18,8 @@ import {
   type StoreHash,
 } from '../../codec/index.ts';
 import type { PeerTransport } from '../../peer/index.ts';
+import { pause } from '../../scheduler/index.ts';
 import type { Node } from '../node.ts';
-import { pause } from '../turn.ts';
 
 /** How often a member is asked that is still hashing. */
 const ASK_AGAIN_MS = 1000;

@@ -1,6 +1,6 @@
 /** HashKV of a member's store: finds in the index which records count, then reads them (mvcc/hash.ts). */
 
-import { type Clock, present, RequestError } from '../../base/index.ts';
+import { type Clock, present, RequestError, STEP_RECORDS } from '../../base/index.ts';
 import type { HashedRecords } from '../../mvcc/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 import { BackendCorruptError, type DurableBackend } from '../../storage/index.ts';
@@ -8,9 +8,6 @@ import type { StoreParts } from '../apply/replaceable-store.ts';
 import type { HashAt } from '../member.ts';
 import { longRead } from './long-read.ts';
 import { clientErrorOf } from './take-snapshot.ts';
-
-/** Keys that are looked at between two readings of the clock. */
-const STEP_KEYS = 256;
 
 export class StoreHash {
   readonly #clock: Clock;
@@ -35,7 +32,7 @@ export class StoreHash {
     const reading = store.hashKv(revision);
     const result = this.#last.then(async () => {
       const slices = new Slices(this.#clock);
-      while (!reading.step(STEP_KEYS)) if (slices.isOver) await slices.next();
+      while (!reading.step(STEP_RECORDS)) if (slices.isOver) await slices.next();
       const hashed = reading.result();
       const hash = await this.#hashRecords(backend, hashed);
       return { hash, compactRevision: hashed.compactRevision, hashRevision: hashed.revision };

@@ -3,9 +3,9 @@
 import { type Clock, type Failpoints, type Logger, RequestError } from '../../base/index.ts';
 import { encodeMemberAttributes, raftId } from '../../codec/index.ts';
 import type { Membership } from '../../machine/index.ts';
+import { pause } from '../../scheduler/index.ts';
 import type { NodeIdentity } from '../node-parts.ts';
 import type { Proposer } from '../propose/proposer.ts';
-import { pause } from '../turn.ts';
 
 /** Pause between attempts to find a leader. */
 const RETRY_MS = 100;

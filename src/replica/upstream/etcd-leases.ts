@@ -3,17 +3,14 @@
  * read in slices, and only the leases of the page are asked for their time and keys.
  */
 
-import { type Bytes, type Clock, EMPTY_BYTES, type Key } from '../../base/index.ts';
+import { type Bytes, type Clock, EMPTY_BYTES, type Key, STEP_ITEMS } from '../../base/index.ts';
 import { ProtoReader } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
-import { Slices } from '../../node/index.ts';
 import { encodeMessage, LEASE_KEYS_MAX, type LeasesAsked } from '../../rpc/index.ts';
+import { Slices } from '../../scheduler/index.ts';
 
 const LEASES = '/etcdserverpb.Lease/LeaseLeases';
 const TIME_TO_LIVE = '/etcdserverpb.Lease/LeaseTimeToLive';
-
-/** Fields between looks at the clock. */
-const FIELDS_PER_LOOK = 1024;
 
 /** Makes a call in the visitor's name. */
 export type Ask = (method: string, request: Bytes) => Promise<Bytes>;
@@ -83,6 +80,6 @@ async function eachField(message: Bytes, clock: Clock, visit: (reader: ProtoRead
   const reader = new ProtoReader(message);
   for (let fields = 1; reader.next(); fields++) {
     visit(reader);
-    if (fields % FIELDS_PER_LOOK === 0) await slices.next();
+    if (fields % STEP_ITEMS === 0) await slices.next();
   }
 }

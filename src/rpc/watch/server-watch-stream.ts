@@ -65,7 +65,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   readonly #stream: DuplexStream;
   readonly #call: CallContext;
   readonly #watchStream: WatchStream;
-  readonly #permit: Permit;
+  readonly #authorizer: Permit;
   /** Created with the first watcher with progress_notify. */
   #progress: ProgressTicker | undefined;
   /** Undefined while empty. */
@@ -93,7 +93,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     this.#reviewed = service.review.changes;
     this.#stream = stream;
     this.#call = call;
-    this.#permit = access.permitOf(call);
+    this.#authorizer = access.permitOf(call);
     this.#watchStream = watchable.newWatchStream(this);
   }
 
@@ -183,7 +183,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     const key = request.key === '' ? '\0' : request.key;
     if (request.startRevision < 0) return this.#reject(ERRORS.compacted.text);
     const range = rangeOf(key, request.rangeEnd);
-    const forbidden = this.#permit.rejectionOfCreate(range);
+    const forbidden = this.#authorizer.rejectionOfCreate(range);
     if (forbidden !== undefined) return this.#reject(rejectionOf(forbidden));
 
     const result = this.#watchStream.watch({
@@ -239,7 +239,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     const { changes } = this.#service.review;
     if (this.#reviewed === changes || this.#isEnded) return;
     this.#reviewed = changes;
-    this.#underReview = this.#permit.allowsAll ? undefined : this.#watchStream.watchers()[Symbol.iterator]();
+    this.#underReview = this.#authorizer.allowsAll ? undefined : this.#watchStream.watchers()[Symbol.iterator]();
     if (this.#underReview === undefined) this.#schedule();
     else this.#service.scheduler.run(() => this.#review());
   }
@@ -259,7 +259,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
 
   #reviewOne(watcher: Watcher): void {
     const { id, key, end } = watcher;
-    const rejection = this.#permit.reasonToCancel({ key, end });
+    const rejection = this.#authorizer.reasonToCancel({ key, end });
     if (rejection === undefined) return;
     this.#watchStream.cancel(id);
     if (this.#delivery !== undefined) (this.#revoked ??= new Set()).add(watcher);

@@ -12,7 +12,7 @@ import type { Clock, Logger } from '../../base/index.ts';
 import { type Client, ClientError, type ClientTls, connect, textOf } from '../../client/index.ts';
 import type { ClusterDiscovery, DiscoveryTls } from '../../config/index.ts';
 import { type InitialMember, memberIdOf, parseInitialCluster } from '../../config/index.ts';
-import { pause } from '../../node/index.ts';
+import { pause } from '../../scheduler/index.ts';
 import { readCredential } from '../../tls/index.ts';
 import type { OwnMember } from './srv-records.ts';
 

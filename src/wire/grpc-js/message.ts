@@ -11,7 +11,7 @@ import type { Bytes } from '../../base/index.ts';
 import { lengthOf } from '../../codec/index.ts';
 import type { Message } from '../port.ts';
 
-class Pieces {
+class Chunks {
   readonly byteLength: number;
   readonly #chunks: readonly Bytes[];
 
@@ -32,8 +32,8 @@ class Pieces {
 /** The serializer of every method. */
 export function serialized(message: Message): Buffer {
   if (!(message instanceof Uint8Array)) {
-    // grpc-js uses only those methods of a Buffer that Pieces has.
-    return new Pieces(message) as unknown as Buffer;
+    // grpc-js uses only those methods of a Buffer that Chunks has.
+    return new Chunks(message) as unknown as Buffer;
   }
   return Buffer.isBuffer(message) ? message : Buffer.from(message.buffer, message.byteOffset, message.length);
 }

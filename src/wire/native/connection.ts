@@ -131,7 +131,7 @@ export class Connection implements FrameSink, StreamHost {
     this.transmitter.control(FrameType.settings, 0, 0, ownSettings(context.streamsMax));
     this.transmitter.windowUpdate(0, windowAdded(limits.CONNECTION_WINDOW_BYTES));
     socket.on('data', (chunk: Buffer) => this.#feed(chunk));
-    // Else the socket would close itself when the client ends, and a thousand of them would do so in one turn.
+    // Else the socket would close itself when the client ends, and a thousand of them would do so at once.
     socket.allowHalfOpen = true;
     socket.on('end', () => context.reads.run(() => socket.destroy()));
     socket.on('close', () => this.#closed());

@@ -110,12 +110,12 @@ export class HeaderTable {
 
   /** Throws ConnectionError if there is no such entry. */
   get(index: number): HeaderField {
-    const place = index - STATIC_TABLE.length - 1;
+    const age = index - STATIC_TABLE.length - 1;
     const entry =
-      place < 0
+      age < 0
         ? STATIC_TABLE[index - 1]
-        : place < this.#count
-          ? this.#entries[(this.#next - 1 - place) & (SLOTS - 1)]
+        : age < this.#count
+          ? this.#entries[(this.#next - 1 - age) & (SLOTS - 1)]
           : undefined;
     if (entry === undefined) throw new ConnectionError(ErrorCode.compressionError, `no header ${index}`);
     return entry;

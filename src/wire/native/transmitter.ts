@@ -67,7 +67,7 @@ export class Transmitter {
   #openAt = 0;
   #openBytes = 0;
   /** Whether header blocks must say that they use no table: the next one does. */
-  #tableSize: 'default' | 'due' | 'told' = 'default';
+  #tableSize: 'default' | 'due' | 'sent' = 'default';
   #isWriting = false;
   #writeCount = 0;
   #isScheduled = false;
@@ -139,13 +139,13 @@ export class Transmitter {
 
   /** The other end keeps less than HPACK's default table, and must be informed that we use none. Once is enough. */
   tellTableSize(): void {
-    this.#tableSize = this.#tableSize === 'told' ? 'told' : 'due';
+    this.#tableSize = this.#tableSize === 'sent' ? 'sent' : 'due';
   }
 
   /** Sends a whole frame that was made beforehand. */
   frame(prepared: Buffer, streamId: number): void {
     if (this.#tableSize === 'due' && prepared[3] === FrameType.headers) {
-      this.#tableSize = 'told';
+      this.#tableSize = 'sent';
       return this.frame(withoutTable(prepared), streamId);
     }
     if (prepared.length > FRAME_HEADER_BYTES + FRAME_BYTES_MAX) {

@@ -243,15 +243,18 @@ test.each([tokenOf('bob'), LATER])('what a bidirectional stream comes to is pass
   await expect(served).rejects.toMatchObject({ code: 'noLeader' });
 });
 
-test.each(['nobody', 'bob'])('%s, who has no password, gets a response no sooner than a user who has one', async (name) => {
-  const path = '/etcdserverpb.Auth/Authenticate';
-  const { handler } = present(methods.get(path), path) as Extract<Method, { kind: 'unary' }>;
-  const authenticate = async (): Promise<unknown> =>
-    await handler(pb.AuthenticateRequest.encode({ name, password: 'x' }).finish(), call(undefined));
-  await expect(authenticate()).rejects.toMatchObject({ code: 'authFailed' });
-  // Comparing a password with a hash needs a slot in the queue, and the queue is full.
-  const others = Promise.allSettled(Array.from({ length: PASSWORDS_WAITING_MAX }, () => passwords.hash('x')));
-  await expect(authenticate()).rejects.toMatchObject({ code: 'tooManyRequests' });
-  await passwords.close();
-  await others;
-});
+test.each(['nobody', 'bob'])(
+  '%s, who has no password, gets a response no sooner than a user who has one',
+  async (name) => {
+    const path = '/etcdserverpb.Auth/Authenticate';
+    const { handler } = present(methods.get(path), path) as Extract<Method, { kind: 'unary' }>;
+    const authenticate = async (): Promise<unknown> =>
+      await handler(pb.AuthenticateRequest.encode({ name, password: 'x' }).finish(), call(undefined));
+    await expect(authenticate()).rejects.toMatchObject({ code: 'authFailed' });
+    // Comparing a password with a hash needs a slot in the queue, and the queue is full.
+    const others = Promise.allSettled(Array.from({ length: PASSWORDS_WAITING_MAX }, () => passwords.hash('x')));
+    await expect(authenticate()).rejects.toMatchObject({ code: 'tooManyRequests' });
+    await passwords.close();
+    await others;
+  },
+);

@@ -1,6 +1,6 @@
 /**
- * One connection, ten large responses and a small event: the event does not wait for them. And what all streams share is
- * not copied.
+ * One connection, ten large responses and a small event: the event does not wait for them. And what all streams share
+ * is not copied.
  */
 
 import { afterEach, expect, test } from 'vitest';

@@ -11,7 +11,8 @@
 
 import { type Clock, KEY_INFINITY, type Key, type KeyRange, prefixEnd } from '../../../base/index.ts';
 import { decodeKeyValue } from '../../../mvcc/index.ts';
-import { type Member, Slices } from '../../../node/index.ts';
+import { type Member } from '../../../node/index.ts';
+import { Slices } from '../../../scheduler/index.ts';
 import { firstKeyOf } from '../first-key.ts';
 
 const SEPARATOR = '/';

@@ -4,7 +4,7 @@
  */
 
 import { type Clock, RequestError } from '../../../base/index.ts';
-import { nextTick } from '../../../node/index.ts';
+import { nextTick } from '../../../scheduler/index.ts';
 import {
   type CallContext,
   callStatusOf,

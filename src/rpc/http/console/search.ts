@@ -6,7 +6,7 @@
  */
 
 import { type Clock, KEY_INFINITY, type Key, prefixEnd } from '../../../base/index.ts';
-import { Slices } from '../../../node/index.ts';
+import { Slices } from '../../../scheduler/index.ts';
 import { type Children, type FirstKeys, type FoundKey, rangeOfPrefix } from './children.ts';
 
 /** After this time a page is returned with what it has. */

@@ -141,17 +141,8 @@ class Route {
     if (call.isOpen) await call.heard(message);
   }
 
-  #message(text: string): Bytes | Promise<Bytes> {
-    if (this.#scheduler.isFree()) return this.#encoded(text);
-    return new Promise((resolve, reject) => {
-      this.#scheduler.defer(() => {
-        try {
-          resolve(this.#encoded(text));
-        } catch (error) {
-          reject(error);
-        }
-      });
-    });
+  #message(text: string): Promise<Bytes> {
+    return this.#scheduler.call(() => this.#encoded(text));
   }
 
   #encoded(text: string): Bytes {

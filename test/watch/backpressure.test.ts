@@ -1,6 +1,7 @@
 /** When the applier waits for events to be sent, and for how long. */
 
 import { expect, test, vi } from 'vitest';
+import { ApplyBackpressure } from '../../src/watch/backpressure.ts';
 import {
   BACKLOG_EVENTS_MIN,
   BACKLOG_EVENTS_PER_STREAM,
@@ -9,7 +10,6 @@ import {
   PLAIN,
   WatchableStore,
 } from '../../src/watch/index.ts';
-import { Pace } from '../../src/watch/pace.ts';
 import { FakeHistory } from './fake-history.ts';
 import { FiniteClock } from './finite-clock.ts';
 
@@ -20,7 +20,7 @@ class Bench {
   applied = 0;
   committed = 0;
   readonly clock = new FiniteClock(1);
-  readonly pace = new Pace(this.clock, {
+  readonly pace = new ApplyBackpressure(this.clock, {
     queued: () => this.queued,
     sent: () => this.sent,
     waiting: () => this.waiting,

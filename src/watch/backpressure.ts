@@ -15,7 +15,7 @@
 import type { Clock } from '../base/index.ts';
 import { BACKLOG_EVENTS_MIN, BACKLOG_EVENTS_PER_STREAM, BACKLOG_WAIT_MS_MAX, LAG_MS_MAX } from './limits.ts';
 
-export interface Paced {
+export interface SendBacklog {
   /** Events that were queued for synced watchers, and events that were sent. Both are counted since the start. */
   queued(): number;
   sent(): number;
@@ -23,17 +23,17 @@ export interface Paced {
   waiting(): number;
 }
 
-export class Pace {
+export class ApplyBackpressure {
   readonly #clock: Clock;
-  readonly #paced: Paced;
+  readonly #backlog: SendBacklog;
   /** The part of `queued - sent` that is not waited for: events of slow clients, dropped ones, and history. */
   #excused = 0;
   /** The entries up to `index` have been held back since that time. Unset once they are applied. */
   #held: { readonly index: number; readonly since: number } | undefined = undefined;
 
-  constructor(clock: Clock, paced: Paced) {
+  constructor(clock: Clock, backlog: SendBacklog) {
     this.#clock = clock;
-    this.#paced = paced;
+    this.#backlog = backlog;
   }
 
   /** Whether the applier should wait before its next slice. The arguments are indexes of the log. */
@@ -60,8 +60,8 @@ export class Pace {
   }
 
   #excess(): number {
-    const unsent = this.#paced.queued() - this.#paced.sent();
-    const waiting = this.#paced.waiting();
+    const unsent = this.#backlog.queued() - this.#backlog.sent();
+    const waiting = this.#backlog.waiting();
     if (waiting === 0 || unsent < this.#excused) this.#excused = unsent;
     return unsent - this.#excused - Math.max(BACKLOG_EVENTS_MIN, waiting * BACKLOG_EVENTS_PER_STREAM);
   }
