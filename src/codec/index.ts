@@ -10,6 +10,7 @@ export * from './chunk-pool.ts';
 export * from './configuration.ts';
 export * from './entry-memory.ts';
 
+export * from './generated.ts';
 export * from './internal-request.ts';
 export * from './kv-request.ts';
 export * from './kv-response.ts';

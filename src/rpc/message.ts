@@ -1,31 +1,8 @@
-/**
- * Encodes and decodes with the generated classes, for messages that are not worth code of their own. Ids are bigints;
- * malformed bytes throw ProtocolError.
- */
+/** What the services need to encode and decode with the generated classes. */
 
-import { type Bytes, messageOf } from '../base/index.ts';
-import { ProtocolError, type ResponseHeader } from '../codec/index.ts';
+import type { ResponseHeader } from '../codec/index.ts';
 
-/** What all generated classes have. */
-interface MessageClass<T> {
-  decode(bytes: Bytes): T;
-  fromObject(fields: Readonly<Record<string, unknown>>): T;
-  encode(message: T): { finish(): Bytes };
-}
-
-/** Fields that are missing or undefined are left out. Integers of 64 bits may be numbers or bigints. */
-export function encodeMessage<T>(messageClass: MessageClass<T>, fields: Readonly<Record<string, unknown>>): Bytes {
-  return messageClass.encode(messageClass.fromObject(fields)).finish();
-}
-
-/** Throws ProtocolError if the bytes cannot be decoded. */
-export function decodeMessage<T>(messageClass: MessageClass<T>, bytes: Bytes): T {
-  try {
-    return messageClass.decode(bytes);
-  } catch (cause) {
-    throw new ProtocolError(messageOf(cause), { cause });
-  }
-}
+export { decodeMessage, encodeMessage, int64Of, uint64Of } from '../codec/index.ts';
 
 /** The header as a field of a generated class. */
 export function headerFields(header: ResponseHeader): Readonly<Record<string, unknown>> {
@@ -35,14 +12,4 @@ export function headerFields(header: ResponseHeader): Readonly<Record<string, un
     revision: header.revision,
     raft_term: header.term,
   };
-}
-
-/** A 64-bit id from a generated class: a number, or an object that prints as decimal digits. Missing: 0n. */
-export function uint64Of(value: { toString(): string } | null | undefined): bigint {
-  return BigInt.asUintN(64, BigInt((value ?? 0).toString()));
-}
-
-/** An int64 from a generated class. Missing: 0n. */
-export function int64Of(value: { toString(): string } | null | undefined): bigint {
-  return BigInt((value ?? 0).toString());
 }
