@@ -16,7 +16,7 @@ export * from './kv-request.ts';
 export * from './kv-response.ts';
 export * from './lease-request.ts';
 export * from './list-writer.ts';
-export type { MemberReport } from './member-report.ts';
+export type { BlockedRepair, MemberReport, RepairEvent } from './member-report.ts';
 export * from './member-request.ts';
 export * from './peer-frame.ts';
 export * from './peer-members.ts';

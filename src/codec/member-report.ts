@@ -3,11 +3,14 @@
  */
 
 import type { Bytes } from '../base/index.ts';
-import { ProtoReader } from './proto-reader.ts';
-import type { ProtoWriter } from './proto-writer.ts';
+import { watchraftpb as pb } from '../gen/etcd.js';
+import { decodeMessage, encodeMessage, int64Of } from './generated.ts';
 
 export interface MemberReport {
+  /** The version of etcd's API. */
   readonly version: string;
+  /** The version of watchraft. Empty before 0.3.0. */
+  readonly release: string;
   /** The member's monotonic clock. A rate is a difference of counts divided by a difference of this. */
   readonly atMs: number;
   readonly revision: number;
@@ -16,6 +19,8 @@ export interface MemberReport {
   readonly sizeInUseBytes: number;
   /** 0 for none. */
   readonly quotaBytes: number;
+  /** The share of the memory quota that is used. Undefined before 0.3.0. */
+  readonly memoryUsage: number | undefined;
   readonly keys: number;
   readonly puts: number;
   readonly deletes: number;
@@ -30,6 +35,23 @@ export interface MemberReport {
    */
   readonly delays: readonly number[];
   readonly replicas: readonly ReplicaReport[];
+  readonly repairs: readonly RepairEvent[];
+  readonly blockedRepairs: readonly BlockedRepair[];
+}
+
+/** An automatic repair that the member has made. */
+export interface RepairEvent {
+  /** Milliseconds since 1970. */
+  readonly atMs: number;
+  readonly action: string;
+  readonly what: string;
+  readonly reason: string;
+}
+
+/** An automatic repair that is needed and cannot proceed. */
+export interface BlockedRepair {
+  readonly repair: string;
+  readonly reason: string;
 }
 
 /** A replica that follows the member. */
@@ -40,67 +62,58 @@ export interface ReplicaReport {
   readonly revision: number;
 }
 
-/** Field numbers of the plain numbers. */
-const NUMBERS = [
-  [2, 'atMs'],
-  [3, 'revision'],
-  [4, 'appliedIndex'],
-  [5, 'sizeBytes'],
-  [6, 'sizeInUseBytes'],
-  [7, 'quotaBytes'],
-  [8, 'keys'],
-  [9, 'puts'],
-  [10, 'deletes'],
-  [11, 'ranges'],
-  [12, 'events'],
-  [13, 'watchers'],
-  [14, 'slowWatchers'],
-] as const satisfies readonly (readonly [number, keyof MemberReport])[];
-
-const DELAYS = 15;
-const REPLICAS = 16;
-
-type Numbers = Record<(typeof NUMBERS)[number][1], number>;
-
-export function writeMemberReport(writer: ProtoWriter, report: MemberReport): void {
-  for (const { introduction, revision } of report.replicas.toReversed()) {
-    const end = writer.length;
-    writer.numberField(2, revision);
-    writer.bytesField(1, Buffer.from(introduction, 'utf8'));
-    writer.messageField(REPLICAS, end);
-  }
-  // The count plus one, because a zero would be left out.
-  for (const count of report.delays.toReversed()) writer.numberField(DELAYS, count + 1);
-  for (const [field, name] of NUMBERS.toReversed()) writer.numberField(field, report[name]);
-  writer.bytesField(1, Buffer.from(report.version, 'utf8'));
+export function encodeMemberReport(report: MemberReport): Bytes {
+  return encodeMessage(pb.MemberReport, {
+    ...report,
+    at_ms: report.atMs,
+    applied_index: report.appliedIndex,
+    size_bytes: report.sizeBytes,
+    size_in_use_bytes: report.sizeInUseBytes,
+    quota_bytes: report.quotaBytes,
+    memory_usage: report.memoryUsage,
+    slow_watchers: report.slowWatchers,
+    delays_plus_one: report.delays.map((count) => count + 1),
+    repairs: report.repairs.map((event) => ({ ...event, at_ms: event.atMs })),
+    blocked_repairs: report.blockedRepairs,
+  });
 }
 
 /** Throws ProtocolError. */
-export function readMemberReport(bytes: Bytes): MemberReport {
-  const numbers = Object.fromEntries(NUMBERS.map(([, name]) => [name, 0])) as Numbers;
-  const delays: number[] = [];
-  const replicas: ReplicaReport[] = [];
-  let version = '';
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    const known = NUMBERS.find(([field]) => field === reader.field);
-    if (known !== undefined) numbers[known[1]] = reader.number();
-    else if (reader.field === 1) version = reader.text();
-    else if (reader.field === DELAYS) delays.push(reader.number() - 1);
-    else if (reader.field === REPLICAS) replicas.push(readReplicaReport(reader.bytes()));
-    else reader.skip();
-  }
-  return { version, ...numbers, delays, replicas };
+export function decodeMemberReport(bytes: Bytes): MemberReport {
+  const report = decodeMessage(pb.MemberReport, bytes);
+  return {
+    version: report.version,
+    release: report.release,
+    atMs: numberOf(report.at_ms),
+    revision: numberOf(report.revision),
+    appliedIndex: numberOf(report.applied_index),
+    sizeBytes: numberOf(report.size_bytes),
+    sizeInUseBytes: numberOf(report.size_in_use_bytes),
+    quotaBytes: numberOf(report.quota_bytes),
+    memoryUsage: report.memory_usage ?? undefined,
+    keys: numberOf(report.keys),
+    puts: numberOf(report.puts),
+    deletes: numberOf(report.deletes),
+    ranges: numberOf(report.ranges),
+    events: numberOf(report.events),
+    watchers: numberOf(report.watchers),
+    slowWatchers: numberOf(report.slow_watchers),
+    delays: report.delays_plus_one.map((count) => numberOf(count) - 1),
+    replicas: report.replicas.map(({ introduction, revision }) => ({
+      introduction: introduction ?? '',
+      revision: numberOf(revision),
+    })),
+    repairs: report.repairs.map(({ at_ms: atMs, action, what, reason }) => ({
+      atMs: numberOf(atMs),
+      action: action ?? '',
+      what: what ?? '',
+      reason: reason ?? '',
+    })),
+    blockedRepairs: report.blocked_repairs.map(({ repair, reason }) => ({
+      repair: repair ?? '',
+      reason: reason ?? '',
+    })),
+  };
 }
 
-function readReplicaReport(bytes: Bytes): ReplicaReport {
-  let introduction = '';
-  let revision = 0;
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) introduction = reader.text();
-    else if (reader.field === 2) revision = reader.number();
-    else reader.skip();
-  }
-  return { introduction, revision };
-}
+const numberOf = (value: Parameters<typeof int64Of>[0]): number => Number(int64Of(value));

@@ -9,7 +9,7 @@
  */
 
 import { type Bytes, bytesOf, type Key, keyOf } from '../base/index.ts';
-import { type MemberReport, readMemberReport, writeMemberReport } from './member-report.ts';
+import { decodeMemberReport, encodeMemberReport, type MemberReport } from './member-report.ts';
 import { type PeerHello, readHello, writeHello } from './peer-frame.ts';
 import { ProtoReader } from './proto-reader.ts';
 import { joined, ProtoWriter } from './proto-writer.ts';
@@ -169,8 +169,7 @@ export function encodePeerResponse(answer: PeerResponse): Bytes {
     writer.numberField(1, ttl);
     writer.messageField(2, end);
   } else if (answer.kind === 'report') {
-    writeMemberReport(writer, answer.report);
-    writer.messageField(3, end);
+    writer.bytesField(3, encodeMemberReport(answer.report));
   } else if (answer.kind === 'hash') {
     writeHash(writer, answer.hash);
     writer.messageField(4, end);
@@ -184,7 +183,7 @@ export function decodePeerResponse(bytes: Bytes): PeerResponse {
   while (reader.next()) {
     if (reader.field === 1) answer = { kind: 'renewedLeases', ttls: readTtls(reader.bytes()) };
     else if (reader.field === 2) answer = { kind: 'leaseTime', time: readTime(reader.bytes()) };
-    else if (reader.field === 3) answer = { kind: 'report', report: readMemberReport(reader.bytes()) };
+    else if (reader.field === 3) answer = { kind: 'report', report: decodeMemberReport(reader.bytes()) };
     else if (reader.field === 4) answer = { kind: 'hash', hash: readHash(reader.bytes()) };
     else reader.skip();
   }

@@ -1,5 +1,6 @@
 /** The configuration of a server: typed, checked, with every default filled in. */
 
+import type { RepairSettings } from '../node/index.ts';
 import type { WireKind } from '../wire/index.ts';
 import { type AuthConfig, authConfig, authNotes } from './auth-config.ts';
 import { type ConsoleMode, consoleMode, hostNames } from './console-config.ts';
@@ -9,6 +10,7 @@ import { ConfigError, type Note } from './flags/note.ts';
 import type { Settings } from './flags/settings.ts';
 import { type MemberUrl, parseUrl, partsOf, ValueError } from './flags/url.ts';
 import { type LogConfig, logConfig } from './log-config.ts';
+import { repairConfig } from './repair-config.ts';
 import { checkTls, type TlsConfig, tlsConfig, tlsNotes } from './tls-config.ts';
 
 export interface ServerConfig {
@@ -35,6 +37,7 @@ export interface ServerConfig {
   readonly forceNewCluster: boolean;
   readonly strictReconfigCheck: boolean;
   readonly learnersMax: number;
+  readonly repair: RepairSettings;
   readonly catchUpEntries: number;
   /** 0: etcd's 2 GiB. Negative: no quota. */
   readonly quotaBytes: number;
@@ -128,6 +131,7 @@ export function configOf(settings: Settings): { config: ServerConfig; notes: Not
     fastForward: settings.boolean('initial-election-tick-advance'),
     strictReconfigCheck: settings.boolean('strict-reconfig-check'),
     learnersMax: settings.number('max-learners'),
+    repair: repairConfig(settings),
     catchUpEntries: settings.number('snapshot-catchup-entries'),
     quotaBytes: settings.number('quota-backend-bytes'),
     memoryQuotaBytes: settings.number('quota-memory-bytes'),

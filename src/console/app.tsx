@@ -5,7 +5,7 @@
 
 import { useEffect, useRef } from 'preact/hooks';
 import { logOut, needsLogIn, user } from './api/call.ts';
-import { cluster, nameOf, servingMember, watchCluster } from './api/cluster.ts';
+import { cluster, nameOf, servingMember, versionOf, watchCluster } from './api/cluster.ts';
 import type { Cluster } from './api/types.ts';
 import mark from './mark.svg';
 import { Icon, type IconName } from './parts/icon.tsx';
@@ -104,7 +104,7 @@ function Served({ cluster: seen }: { readonly cluster: Cluster }) {
       <dt>Served by</dt>
       <dd>{member === undefined ? seen.servedBy : nameOf(member)}</dd>
       <dt>Version</dt>
-      <dd>{member?.report?.version ?? '–'}</dd>
+      <dd>{(member && versionOf(member)) ?? '–'}</dd>
       {user.value !== '' && (
         <>
           <dt>User</dt>

@@ -18,6 +18,20 @@ export interface ClusterMember {
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
   readonly isLearner: boolean;
+  /** Set if --auto-rejoin has added the member. Releases before 0.3.0 store it without reading it. */
+  readonly replacement?: Replacement;
+}
+
+/** How a member came to replace one that had lost its data. */
+export interface Replacement {
+  readonly name: string;
+  /** The ids that it had before, in hexadecimal, oldest first. */
+  readonly formerIds: readonly string[];
+  readonly wasVoter: boolean;
+  /** The leader's time, in milliseconds since 1970. */
+  readonly atMs: number;
+  /** Replacements in close succession, including this one. */
+  readonly streak: number;
 }
 
 /** The part of a configuration change that is not Raft's. */

@@ -26,11 +26,13 @@ import { StoreComparison } from './maintenance/store-comparison.ts';
 import { Exclusions, MemberRemovedError } from './membership/exclusion.ts';
 import { aloneFrom } from './membership/force-new-cluster.ts';
 import { MemberReports } from './membership/member-reports.ts';
-import { type Answers, type PeerEndpoint, peerEnd } from './membership/peer-endpoint.ts';
+import { type PeerEndpoint, type PeerHandlers, peerEnd } from './membership/peer-endpoint.ts';
 import { handlePeerRequest } from './membership/peer-requests.ts';
 import { Node, type StopOptions } from './node.ts';
 import type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
 import type { StoredPart } from './quota/disk-space.ts';
+import { handleRejoin } from './repair/rejoin-service.ts';
+import { startRepairs } from './repair/repairs.ts';
 
 /** One member's connection to the others. */
 export interface PeerNetwork {
@@ -102,7 +104,7 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
   }
   const savedIndex = new SavedIndex({ directory, clock, logger });
   let network: PeerNetwork | undefined;
-  let answers: Answers | undefined;
+  let handlers: PeerHandlers | undefined;
   try {
     const { state, found } = await restored(directory, savedIndex, options);
     const exclusions = new Exclusions(
@@ -111,7 +113,7 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
     );
     // Before any peer can connect.
     exclusions.logged(found.entries);
-    const end = { ...options, metadata, wal, state, exclusions, node: () => node, answers: () => answers };
+    const end = { ...options, metadata, wal, state, exclusions, node: () => node, handlers: () => handlers };
     network = await options.network(peerEnd({ ...end, transport: () => network?.transport }));
     const { transport } = network;
     const running = new Node({
@@ -131,18 +133,10 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
     node = running;
     trouble.tell(node);
     savedIndex.check((error) => running.storeFailed(error));
-    const reports = new MemberReports({ node, clock, transport });
-    const comparison = new StoreComparison({
-      node,
-      clock,
-      logger,
-      transport,
-      everyMs: options.settings.corruptCheckMs,
-    });
-    comparison.start();
-    answers = (question) => handlePeerRequest({ node: running, clock, comparison }, question);
+    const { reports, ...tasks } = startTasks({ node, state, transport, exclusions }, options);
+    handlers = tasks.handlers;
     const stop = (how: StopOptions = {}): Promise<void> => {
-      comparison.stop();
+      tasks.stop();
       return stopAll({ node: running, network, state, savedIndex, wal }, how);
     };
     return { node, wal, reports, ready: running.publish(), stop };
@@ -153,6 +147,36 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
     await backend.close();
     throw error;
   }
+}
+
+interface Running {
+  readonly node: Node;
+  readonly state: AppliedState;
+  readonly transport: PeerTransport;
+  readonly exclusions: Exclusions;
+}
+
+/** Starts what a running member does with the others besides Raft: reports, comparisons of stores, and repairs. */
+function startTasks(
+  running: Running,
+  { clock, electionTicks, logger, settings, tickMs }: BootOptions,
+): { readonly reports: MemberReports; readonly handlers: PeerHandlers; stop(): void } {
+  const parts = { ...running, clock, logger, electionMs: electionTicks * tickMs };
+  const reports = new MemberReports(parts);
+  const comparison = new StoreComparison({ ...parts, everyMs: settings.corruptCheckMs });
+  comparison.start();
+  const stopRepairs = startRepairs({ ...parts, reports, settings: settings.repair });
+  return {
+    reports,
+    handlers: {
+      answer: (request) => handlePeerRequest({ ...parts, comparison }, request),
+      rejoin: (request) => handleRejoin(request, { ...parts, isEnabled: settings.repair.rejoin }),
+    },
+    stop: () => {
+      comparison.stop();
+      stopRepairs();
+    },
+  };
 }
 
 interface Stopped {

@@ -17,5 +17,8 @@ export type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
 export type { Reads } from './read/reader.ts';
 export { Reader } from './read/reader.ts';
 export { ResponseBudget } from './read/response-budget.ts';
+export { runWithRejoin, type Start, type Volume } from './repair/rejoin.ts';
+export { isAt } from './repair/rejoin-rules.ts';
+export { NO_REPAIRS, type RepairSettings } from './repair/repairs.ts';
 export { restoreSnapshot } from './restore-directory.ts';
 export { nextTick, pause, SLICE_MS, Slices } from './turn.ts';

@@ -18,6 +18,7 @@ import type { SavedSnapshot } from '../snapshot/index.ts';
 import type { AuthTracker } from './auth/auth-tracker.ts';
 import type { DiskStatus } from './quota/disk-space.ts';
 import type { Reads } from './read/reader.ts';
+import type { RepairStatus } from './repair/repair-journal.ts';
 
 export type { LeaseTime } from '../codec/index.ts';
 export type { Alarm, AlarmResult, ClusterMember, LeaseGrantResult } from '../machine/index.ts';
@@ -83,6 +84,8 @@ export interface MemberStatus {
   readonly isLearner: boolean;
   readonly alarms: readonly Alarm[];
   readonly disks: readonly DiskStatus[];
+  /** Undefined for a replica. */
+  readonly repairs?: RepairStatus;
   /** How far a replica is behind its upstream. Undefined for members. */
   readonly behind?: string | undefined;
 }

@@ -11,6 +11,7 @@ import type { LogOwner } from './log/log.ts';
 import type { RaftLog } from './log/raft-log.ts';
 import type { AutoCompactionMode } from './maintenance/auto-compaction.ts';
 import type { MemoryLimits } from './quota/memory-quota.ts';
+import type { RepairSettings } from './repair/repairs.ts';
 
 /** A member's ids, name and addresses. */
 export interface NodeIdentity {
@@ -35,6 +36,7 @@ export interface NodeSettings {
   /** How often the stores of all members are compared. 0: never. */
   readonly corruptCheckMs: number;
   readonly learnersMax: number;
+  readonly repair: RepairSettings;
   readonly strictReconfigCheck: boolean;
   /** How long handing over leadership may take. */
   readonly transferMs: number;

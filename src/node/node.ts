@@ -49,6 +49,7 @@ import { DiskSpace, type StoredPart } from './quota/disk-space.ts';
 import { MemoryQuota } from './quota/memory-quota.ts';
 import { Quota } from './quota/quota.ts';
 import { Reader, type Reads } from './read/reader.ts';
+import { RepairJournal } from './repair/repair-journal.ts';
 
 /** Slow applies that are logged. */
 const SLOW_APPLIES_PER_SECOND_MAX = 10;
@@ -84,6 +85,7 @@ export class Node implements Member, LogOwner {
   readonly #autoCompaction: AutoCompaction | undefined;
   readonly #slowApplies: RateLimitedLog;
   readonly authTracker: AuthTracker;
+  readonly repairs: RepairJournal;
   readonly #space: DiskSpace;
   readonly #fullLeader: DiskFullTransfer;
   readonly #news: ClusterEventLog;
@@ -103,6 +105,7 @@ export class Node implements Member, LogOwner {
     this.#news = new ClusterEventLog(logger, parts.identity, state.machine);
     this.#slowApplies = new RateLimitedLog(clock, logger, SLOW_APPLIES_PER_SECOND_MAX);
     this.authTracker = new AuthTracker(clock, settings.authTokenTtlMs, () => this.auth);
+    this.repairs = new RepairJournal(clock, logger);
     this.peers = new KnownPeers(parts, () => state.machine.membership);
     this.#install = new SnapshotInstall({
       ...parts,
@@ -395,6 +398,7 @@ export class Node implements Member, LogOwner {
       isLearner: this.isLearner,
       alarms: machine.alarms(),
       disks: this.#space.disks,
+      repairs: this.repairs.status,
     };
   }
 

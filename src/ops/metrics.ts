@@ -55,6 +55,10 @@ export interface MetricsOptions {
     readonly path: string;
     readonly state: 'writable' | 'full' | 'failed';
   }[];
+  /** Automatic repairs by action, and those that cannot proceed. Undefined for a replica. */
+  readonly repairs?: () =>
+    | { readonly counts: Readonly<Record<string, number>>; readonly blocked: readonly { readonly repair: string }[] }
+    | undefined;
   /** Certificates and revocation lists, and until when they are valid, in milliseconds since 1970. */
   readonly fileEnds?:
     | (() => readonly { readonly flag: string; readonly path: string; readonly at: number }[])
@@ -192,6 +196,8 @@ const TABLES = {
     name: 'watchraft_tls_file_end_timestamp_seconds',
     help: 'When this certificate ends, or when there should be a newer one of this revocation list.',
   },
+  repairs: { name: 'watchraft_repairs_total', help: 'Automatic repairs that this member has made, by action.' },
+  repairBlocked: { name: 'watchraft_repair_blocked', help: '1 for each automatic repair that cannot proceed.' },
   diskFull: { name: 'watchraft_disk_full', help: '1 while this disk is full and the member refuses writes, else 0.' },
   diskFailed: {
     name: 'watchraft_disk_failed',
@@ -260,6 +266,12 @@ function registerReadings(registry: MetricRegistry, options: MetricsOptions, cou
       disks().map(({ part, path, state }): Sample => [[part, path], Number(state === bad)]),
     );
   }
+  registry.readings('counter', TABLES.repairs, ['action'], () =>
+    Object.entries(options.repairs?.()?.counts ?? {}).map(([action, count]): Sample => [[action], count]),
+  );
+  registry.readings('gauge', TABLES.repairBlocked, ['repair'], () =>
+    (options.repairs?.()?.blocked ?? []).map(({ repair }): Sample => [[repair], 1]),
+  );
   registry.readings('gauge', TABLES.fileEnds, ['flag', 'path'], () =>
     (options.fileEnds?.() ?? []).map(({ flag, path, at }): Sample => [[flag, path], at / 1000]),
   );

@@ -3,8 +3,8 @@
  * cluster learns whether the cluster has already begun.
  */
 
-import { type Bytes, EMPTY_BYTES, messageOf } from '../base/index.ts';
-import { decodePeerMembers, type PeerMembers } from '../codec/index.ts';
+import { type Bytes, messageOf } from '../base/index.ts';
+import { decodePeerMembers, encodeMembersRequest, type PeerMembers, type RejoinRequest } from '../codec/index.ts';
 import type { ClientConnection } from '../wire/index.ts';
 import type { OpenChannel } from './channel.ts';
 import { MEMBERS_METHOD } from './hello.ts';
@@ -14,11 +14,15 @@ import { ASK_MS_MAX } from './limits.ts';
  * Asks the members at these peer URLs one after the other and resolves to the first answer. Rejects if none answers,
  * with what each one said.
  */
-export async function fetchMembers(urls: readonly string[], openChannel: OpenChannel): Promise<PeerMembers> {
+export async function fetchMembers(
+  urls: readonly string[],
+  openChannel: OpenChannel,
+  rejoin?: RejoinRequest,
+): Promise<PeerMembers> {
   const problems: string[] = [];
   for (const url of urls) {
     try {
-      return decodePeerMembers(await ask(openChannel(url)));
+      return decodePeerMembers(await ask(openChannel(url), rejoin));
     } catch (error) {
       problems.push(`${url}: ${messageOf(error)}`);
     }
@@ -38,9 +42,9 @@ export async function fetchMembersFromAny(
   return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
 }
 
-async function ask(channel: ClientConnection): Promise<Bytes> {
+async function ask(channel: ClientConnection, rejoin?: RejoinRequest): Promise<Bytes> {
   try {
-    return await channel.ask(MEMBERS_METHOD, EMPTY_BYTES, ASK_MS_MAX);
+    return await channel.ask(MEMBERS_METHOD, encodeMembersRequest(rejoin), ASK_MS_MAX);
   } finally {
     channel.close();
   }

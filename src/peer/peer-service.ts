@@ -3,8 +3,16 @@
  * lost its own, and the list of members.
  */
 
-import { type Bytes, type Clock, type Logger, RequestError } from '../base/index.ts';
-import { decodeAddressedRequest, encodePeerMembers, type PeerMember } from '../codec/index.ts';
+import { type Bytes, type Clock, type Logger, RequestError, Status } from '../base/index.ts';
+import {
+  decodeAddressedRequest,
+  decodeMembersRequest,
+  encodePeerMembers,
+  type PeerMember,
+  type PeerMembers,
+  type RejoinRequest,
+  type RejoinVerdict,
+} from '../codec/index.ts';
 import type { MemberId } from '../raft/index.ts';
 import type { CallContext, DuplexStream, Method } from '../wire/index.ts';
 import {
@@ -34,6 +42,8 @@ export interface PeerServiceOptions {
   readonly heardFrom?: ((peer: PeerAddress) => void) | undefined;
   /** The members that this one knows of. */
   readonly members: () => readonly PeerMember[];
+  /** Judges the request of a member without a log. */
+  readonly rejoin: (request: RejoinRequest) => Promise<RejoinVerdict>;
   /** This member's whole state, for a member that has lost its own. */
   readonly state: () => Promise<OutgoingSnapshot>;
   readonly clock: Clock;
@@ -90,11 +100,30 @@ export function peerMethods(options: PeerServiceOptions): ReadonlyMap<string, Me
     if (hello === undefined || helloProblem(hello, identity) !== undefined) throw new RequestError('clusterIdMismatch');
     return receiver.answer(question);
   };
+  const list = async (bytes: Bytes): Promise<Bytes> => {
+    const request = decodeMembersRequest(bytes);
+    const verdict = request && (await options.rejoin(request));
+    return encodePeerMembers({ clusterId, members: members(), verdict });
+  };
   return new Map<string, Method>([
     [MESSAGES_METHOD, { kind: 'duplex', handler: messages }],
     [SNAPSHOT_METHOD, { kind: 'duplex', handler: snapshot }],
     [STATE_METHOD, { kind: 'serverStream', handler: (hello, stream, call) => sendState(options, hello, stream, call) }],
-    [MEMBERS_METHOD, { kind: 'unary', handler: () => encodePeerMembers({ clusterId, members: members() }) }],
+    [MEMBERS_METHOD, { kind: 'unary', handler: list }],
     [ASK_METHOD, { kind: 'unary', handler: answer }],
+  ]);
+}
+
+/** The methods of a member that has no log yet. It responds to rejoin requests; to all other callers it is down. */
+export function candidateMethods(response: PeerMembers): ReadonlyMap<string, Method> {
+  const list = (bytes: Bytes): Bytes => {
+    if (decodeMembersRequest(bytes) === undefined) throw new RequestError('noLeader');
+    return encodePeerMembers(response);
+  };
+  const unavailable = (stream: DuplexStream): void =>
+    stream.end({ code: Status.unavailable, message: 'the member has no data and waits to join' });
+  return new Map<string, Method>([
+    [MEMBERS_METHOD, { kind: 'unary', handler: list }],
+    [MESSAGES_METHOD, { kind: 'duplex', handler: unavailable }],
   ]);
 }

@@ -7,7 +7,7 @@
  *        `------ questions, and all other calls ------------------- clients
  */
 
-import { bytesOf, type Clock, keyOf, type Logger, SERVER_VERSION, Status } from '../base/index.ts';
+import { bytesOf, type Clock, keyOf, type Logger, SERVER_VERSION, Status, WATCHRAFT_VERSION } from '../base/index.ts';
 import { Compactor, pause } from '../node/index.ts';
 import type { LogThrottle } from '../peer/index.ts';
 import type { BackendOptions, Disk, Tables } from '../storage/index.ts';
@@ -225,7 +225,12 @@ export class Replica {
 
 /** Metadata of a call is plain ASCII. */
 function introductionText(id: bigint, introduction: Introduction): string {
-  const text = JSON.stringify({ id: id.toString(16), version: SERVER_VERSION, ...introduction });
+  const text = JSON.stringify({
+    id: id.toString(16),
+    version: SERVER_VERSION,
+    release: WATCHRAFT_VERSION,
+    ...introduction,
+  });
   return text.replace(/[^ -~]/g, '?');
 }
 

@@ -12,6 +12,8 @@ export function status(member: StoreReader): Message {
   // The trailing space is part of protobuf's text format, and so of etcd's response.
   const errors = now.alarms.map(({ memberId, type }) => `memberID:${memberId} alarm:${type.toUpperCase()} `);
   if (now.memory?.isFull === true) errors.push(memoryError(now.memory));
+  const space = now.repairs?.blocked.find(({ repair }) => repair === 'space');
+  if (space !== undefined && now.alarms.some(({ type }) => type === 'nospace')) errors.push(`${space.reason} `);
   if (now.leader === 0n) errors.unshift(ERRORS.noLeader.text);
   if (now.behind !== undefined) errors.push(now.behind);
   return encodeMessage(pb.StatusResponse, {

@@ -18,19 +18,23 @@ import {
   type Node,
   type NodeIdentity,
   type NodeSettings,
+  runWithRejoin,
+  type Start,
 } from '../node/index.ts';
 import { notifyReady, openGofail } from '../ops/index.ts';
-import {
-  DataDirectoryError,
-  type DataDirectoryOptions,
-  errorCode,
-  hasWal,
-  LevelDatabases,
-  NodeDisk,
-  openDataDirectory,
-} from '../storage/index.ts';
+import { candidateMethods, fetchMembers } from '../peer/index.ts';
+import { type DataDirectoryOptions, LevelDatabases, NodeDisk, openDataDirectory } from '../storage/index.ts';
+import { DataVolume } from './bootstrap/data-volume.ts';
 import { discovered } from './bootstrap/discovery.ts';
-import { type Asking, type NewCluster, newCluster, rejoinedCluster } from './bootstrap/new-cluster.ts';
+import {
+  type Asking,
+  assignedCluster,
+  describedCluster,
+  type NewCluster,
+  newCluster,
+  rejoinedCluster,
+  urlsOfOthers,
+} from './bootstrap/new-cluster.ts';
 import { startRebuilding } from './bootstrap/store-from-peers.ts';
 import { memoryLimitsOf } from './memory-limits.ts';
 import { type MemberMetrics, memberMetrics, metricsOf } from './metrics/member-metrics.ts';
@@ -38,7 +42,7 @@ import { type Monitoring, serveMonitoring } from './metrics/monitoring.ts';
 import { jwtTokens } from './ports/client-auth.ts';
 import { type ClientServicesOptions, serveClients } from './ports/client-services.ts';
 import { memberTls } from './ports/member-tls.ts';
-import { openPeerPort } from './ports/peer-port.ts';
+import { listenForPeers, openPeerPort } from './ports/peer-port.ts';
 import { ShutdownReason } from './shutdown-reason.ts';
 
 /** How long calls under way may take when the member is stopped. */
@@ -89,22 +93,78 @@ export async function startServer(
 export async function runServer(given: ServerConfig, host: Host): Promise<void> {
   const { logger, env, ending } = host;
   const { failpoints, ...gofail } = await openGofail(env, logger);
-  let metrics: MemberMetrics | undefined;
-  let booting: Promise<BootedNode> | undefined;
-  let booted: BootedNode | undefined;
-  let monitoring: Monitoring | undefined;
   try {
     const clock = new RealClock();
     const config = await ending.unless(completed(given, clock, logger));
     if (config === undefined) return;
     const tls = await memberTls({ config, clock, logger });
-    const jwt = await jwtTokens(config, clock);
-    const cluster = await ending.unless(clusterOf(config, { ...tls, logger, pause: () => pause(ending) }));
+    const parts = { config, clock, logger, tls, jwt: await jwtTokens(config, clock), failpoints };
+    // A member that knows no others has nobody to rejoin.
+    if (config.repair.rejoin && !config.forceNewCluster && urlsOfOthers(config).length > 0) {
+      await runRejoining(parts, host);
+    } else {
+      await runMember(clusterOf(config, { ...tls, logger, pause: () => pause(ending) }), parts, host);
+    }
+  } finally {
+    ending.close();
+    gofail.close();
+  }
+  logger.info('the member has stopped');
+}
+
+/** What outlives a rejoin. */
+type ServerParts = Omit<ClientServicesOptions, 'node' | 'reports' | 'metrics'>;
+
+/** Runs the member again, under a new id, whenever it turns out to have lost its data. */
+function runRejoining(parts: ServerParts, host: Host): Promise<void> {
+  const { config, clock, logger, tls } = parts;
+  let isStopping = false;
+  let current: ShutdownReason | undefined;
+  void host.ending.begun.then(() => {
+    isStopping = true;
+    host.ending.close();
+    current?.end();
+  });
+  const clusterFor = async (start: Start): Promise<NewCluster> => {
+    if (start.kind === 'join') return assignedCluster(config, start);
+    return start.kind === 'bootstrap' ? describedCluster(config) : await rejoinedCluster(config, tls.openChannel);
+  };
+  return runWithRejoin({
+    clock,
+    logger,
+    name: config.name,
+    peerUrls: config.advertisePeerUrls,
+    initial: config.initialCluster.filter(({ name }) => name !== config.name).map(({ peerUrls }) => peerUrls),
+    mayBootstrap: config.initialClusterState === 'new',
+    volume: new DataVolume(config),
+    request: (urls, request) => fetchMembers(urls, tls.openChannel, request),
+    listen: (response) => listenForPeers(candidateMethods(response), parts),
+    run: async (start) => {
+      if (isStopping) return;
+      // An error ends only this run. The server ends if a rejoin cannot repair it.
+      current = new ShutdownReason(logger, []);
+      await runMember(clusterFor(start), parts, { ...host, ending: current });
+    },
+    isStopping: () => isStopping,
+  });
+}
+
+/** Runs the member under one id. */
+async function runMember(finding: Promise<NewCluster>, server: ServerParts, host: Host): Promise<void> {
+  const { config, clock, logger, tls } = server;
+  const { ending } = host;
+  let metrics: MemberMetrics | undefined;
+  let booting: Promise<BootedNode> | undefined;
+  let booted: BootedNode | undefined;
+  let monitoring: Monitoring | undefined;
+  let closesAll = host.goesOn === true;
+  try {
+    const cluster = await ending.unless(finding);
     if (cluster === undefined) return;
     const { identity } = cluster;
     const { metricsExtensive: extensive, requestWarningMs: warningMs } = config;
     metrics = memberMetrics({ clock, logger, identity, extensive, warningMs, fileEnds: tls.ends });
-    const parts = { config, clock, logger, tls, jwt, metrics, failpoints };
+    const parts = { ...server, metrics };
     booting = bootMember({ ...parts, cluster, ending });
     booted = await ending.unless(booting);
     if (booted === undefined) return;
@@ -114,15 +174,18 @@ export async function runServer(given: ServerConfig, host: Host): Promise<void> 
     monitoring = await serveMonitoring({ ...parts, node });
     const isReady = await ending.unless(booted.ready.then(() => true));
     if (isReady === true) await serveUntil(host, { ...parts, node, reports });
+  } catch (error) {
+    // A rejoin may follow in this process.
+    closesAll = true;
+    throw error;
   } finally {
     ending.close();
     await monitoring?.close(GRACE_MS);
     metrics?.close();
-    if (host.goesOn === true) booted ??= await booting?.catch(() => undefined);
+    // If the boot fails, its error is the one being thrown, or the server was told to stop first.
+    if (closesAll) booted ??= await booting?.catch(() => undefined);
     await booted?.stop({ handsOver: host.handsOver ?? true });
-    gofail.close();
   }
-  logger.info('the member has stopped');
 }
 
 interface MemberParts extends Omit<ClientServicesOptions, 'node' | 'reports'> {
@@ -184,12 +247,12 @@ async function serveUntil({ ending, serving, handsOver = true }: Host, options: 
 
 /** Adds the members that discovery finds. A member with a log knows them already. */
 async function completed(config: ServerConfig, clock: Clock, logger: Logger): Promise<ServerConfig> {
-  return (await hasLog(walDirectoryOf(config))) ? config : await discovered(config, { clock, logger });
+  return (await new DataVolume(config).hasLog()) ? config : await discovered(config, { clock, logger });
 }
 
 /** A member with a log ignores the flags for a new cluster, except its name. */
 async function clusterOf(config: ServerConfig, asking: Asking): Promise<NewCluster> {
-  if (await hasLog(walDirectoryOf(config))) return await rejoinedCluster(config, asking.openChannel);
+  if (await new DataVolume(config).hasLog()) return await rejoinedCluster(config, asking.openChannel);
   if (config.forceNewCluster && config.initialCluster.length > 1) {
     throw new Error(
       `--force-new-cluster goes on with the data of one member, and there is none in ${config.dataDirectory}: give --data-dir the data of the member ` +
@@ -201,23 +264,6 @@ async function clusterOf(config: ServerConfig, asking: Asking): Promise<NewClust
 
 async function pause(ending: ShutdownReason): Promise<void> {
   if ((await ending.unless(sleep(ASK_AGAIN_MS, true))) === undefined) throw new Error('the server ends');
-}
-
-const walDirectoryOf = (config: ServerConfig): string => config.walDirectory ?? `${config.dataDirectory}/member/wal`;
-
-async function hasLog(walDirectory: string): Promise<boolean> {
-  try {
-    return await hasWal(new NodeDisk(), walDirectory);
-  } catch (error) {
-    // Other problems are reported when the directory is opened.
-    if (['ENOENT', 'ENOTDIR'].includes(errorCode(error) ?? '')) return false;
-    const user = process.getuid?.() ?? '';
-    const reason =
-      errorCode(error) === 'EACCES'
-        ? `user ${user} may not read it. Start the member as the owner of its data, or give them to this user with chown -R`
-        : 'it cannot be read';
-    throw new DataDirectoryError(walDirectory, reason, { cause: error });
-  }
 }
 
 function nodeSettings(config: ServerConfig): NodeSettings {
@@ -233,6 +279,7 @@ function nodeSettings(config: ServerConfig): NodeSettings {
     autoCompaction: config.autoCompaction,
     corruptCheckMs: config.corruptCheckMs,
     learnersMax: config.learnersMax,
+    repair: config.repair,
     strictReconfigCheck: config.strictReconfigCheck,
     transferMs: config.electionMs,
     authTokenTtlMs: config.auth.tokenTtlMs,

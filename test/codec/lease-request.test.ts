@@ -88,6 +88,10 @@ test('questions between members and their answers survive encoding and decoding'
   const number = fc.maxSafeNat();
   const memberReport = fc.record({
     version: fc.string(),
+    release: fc.string(),
+    memoryUsage: fc.constantFrom(undefined, 0, 0.25, 1.5),
+    repairs: fc.array(fc.record({ atMs: number, action: fc.string(), what: fc.string(), reason: fc.string() })),
+    blockedRepairs: fc.array(fc.record({ repair: fc.string(), reason: fc.string() })),
     atMs: number,
     revision: number,
     appliedIndex: number,

@@ -1,6 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodePeerMembers, encodePeerMembers, ProtocolError } from '../../src/codec/index.ts';
+import {
+  decodeMembersRequest,
+  decodePeerMembers,
+  encodeMembersRequest,
+  encodePeerMembers,
+  ProtocolError,
+} from '../../src/codec/index.ts';
 import { watchraftpb as pb } from '../../src/gen/etcd.js';
 
 const id = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
@@ -24,6 +30,7 @@ test('members survive encoding and decoding, and match the protocol file', () =>
       });
       expect(read).toEqual({
         cluster_id: String(sent.clusterId),
+        verdict: null,
         members: sent.members.map((member) => ({
           id: String(member.id),
           name: member.name,
@@ -34,6 +41,24 @@ test('members survive encoding and decoding, and match the protocol file', () =>
       });
     }),
     { seed: 11, numRuns: 300 },
+  );
+});
+
+test('rejoin requests and verdicts survive encoding and decoding', () => {
+  const loss = fc.constantFrom('empty', 'corrupt', 'outdated', 'removed');
+  const request = fc.record({ name: fc.string(), peerUrls: urls, loss, formerId: id });
+  const verdict = fc.oneof(
+    fc.record({ kind: fc.constant('join'), id }),
+    fc.record({ kind: fc.constant('wait'), reason: fc.string() }),
+    fc.record({ kind: fc.constant('notMember'), reason: fc.string() }),
+    fc.record({ kind: fc.constantFrom('notLeader', 'blank', 'lost') }),
+  );
+  fc.assert(
+    fc.property(fc.option(request, { nil: undefined }), members, verdict, (sent, list, judged) => {
+      expect(decodeMembersRequest(encodeMembersRequest(sent))).toEqual(sent);
+      expect(decodePeerMembers(encodePeerMembers({ ...list, verdict: judged })).verdict).toEqual(judged);
+    }),
+    { seed: 11, numRuns: 200 },
   );
 });
 

@@ -48,6 +48,7 @@ test('the defaults are those of etcd', () => {
     fastForward: true,
     strictReconfigCheck: true,
     learnersMax: 1,
+    repair: { rejoin: false, promoteLearners: false, recoverSpace: false, minHistory: { revisions: 0 } },
     reusePort: false,
     servesGateway: true,
     httpHosts: [],

@@ -16,7 +16,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
 
   beforeAll(async () => {
     [members, chromium] = await Promise.all([
-      Members.start(takePorts(30), 3, ['--quota-backend-bytes=67108864']),
+      Members.start(takePorts(30), 3, ['--quota-backend-bytes=67108864', '--auto-recover-space']),
       Chromium.start(),
     ]);
   });
@@ -84,6 +84,16 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await expect.poll(() => rows.count()).toBe(2);
     expect(await rows.nth(1).textContent()).toContain('/jobs/');
     for (const watch of [...watches, stuck]) watch.cancel();
+    await close(page);
+  });
+
+  test('an automatic repair is listed with its reason', async () => {
+    const body = JSON.stringify({ action: 'ACTIVATE', memberID: '1', alarm: 'NOSPACE' });
+    expect((await fetch(new URL('/v3/maintenance/alarm', members.url(0)), { method: 'POST', body })).ok).toBe(true);
+    const page = await chromium.open(members.url(0));
+    const row = page.getByRole('table', { name: 'Automatic repairs' }).getByRole('row', { name: /disarmed NOSPACE/ });
+    expect(await row.textContent()).toContain('every member has room again');
+    expect(await faultsOf(page)).toEqual([]);
     await close(page);
   });
 

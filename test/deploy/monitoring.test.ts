@@ -172,8 +172,9 @@ describe.skipIf(!hasTools('prometheus'))('beside three members', () => {
         type === 'histogram' ? ['_bucket', '_sum', '_count'].map((end) => name + end) : [name],
       ),
     );
-    // Beside those of /metrics: what Prometheus adds, what only a raised alarm has, and what only a certificate has.
-    const labels = new Set(['job', 'instance', 'server_id', 'alarm_type', 'flag']);
+    // Beside those of /metrics: what Prometheus adds, what only a raised alarm or a blocked repair has, and what only a
+    // certificate has.
+    const labels = new Set(['job', 'instance', 'server_id', 'alarm_type', 'repair', 'flag']);
     for (const [, list = ''] of exposed.matchAll(/^\w+\{(.*)\} /gm)) {
       for (const [, label = ''] of list.matchAll(/(\w+)="/g)) labels.add(label);
     }

@@ -14,6 +14,7 @@ import type {
   PeerEndpoint,
   PeerNetwork,
 } from '../../src/node/index.ts';
+import { NO_REPAIRS } from '../../src/node/index.ts';
 import type { PeerAddress, PeerTransport } from '../../src/peer/index.ts';
 import { type Message } from '../../src/raft/index.ts';
 import { type DataDirectory } from '../../src/storage/index.ts';
@@ -488,6 +489,7 @@ function nodeSettings({ tickMs, electionTicks, checkpointEntries }: Settings): N
     autoCompaction: undefined,
     corruptCheckMs: 0,
     learnersMax: 2,
+    repair: NO_REPAIRS,
     strictReconfigCheck: true,
     transferMs: electionMs,
     authTokenTtlMs: 300_000,

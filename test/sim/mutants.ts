@@ -181,7 +181,7 @@ export const MUTANTS: readonly Mutant[] = [
     'emptied-disk-forgiven',
     'a member whose disk was emptied votes and acknowledges under its old id',
     'node/membership/exclusion.ts',
-    "return emptyLog && hasHadLog ? 'dataLost' : undefined;",
+    "return emptyLog && this.hasHadLog(id) ? 'dataLost' : undefined;",
     'return undefined;',
   ),
   // ---- Applying, storing, snapshots ----

@@ -17,6 +17,7 @@ import {
   boot,
   type ClusterMember,
   type DiskFailure,
+  NO_REPAIRS,
   type Node,
   type NodeSettings,
 } from '../../src/node/index.ts';
@@ -49,6 +50,7 @@ const SETTINGS: NodeSettings = {
   autoCompaction: undefined,
   corruptCheckMs: 0,
   learnersMax: 1,
+  repair: NO_REPAIRS,
   strictReconfigCheck: true,
   transferMs: TICK_MS * ELECTION_TICKS,
   authTokenTtlMs: 300_000,

@@ -243,6 +243,7 @@ export class GrpcWorld implements PeerWorld {
         receiver: inbox,
         heardFrom: options.heardFrom,
         members: () => [],
+        rejoin: () => Promise.resolve({ kind: 'notLeader' }),
         state: () => Promise.resolve(options.state ?? new TestSnapshot(0)),
         clock: options.clock ?? this.clock,
         logger: options.logger ?? SILENT_LOGGER,

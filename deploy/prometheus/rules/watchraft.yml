@@ -178,6 +178,26 @@ groups:
           description: "Every write waits for a sync of the log on a majority of members. 10 ms is good."
           runbook: docs/alerts.md#fsyncslow
 
+  - name: watchraft.repair
+    rules:
+      - alert: RepairsRepeat
+        # Compactions repeat by design, so only rejoins and disarmed alarms count.
+        expr: sum by (job, action) (increase(watchraft_repairs_total{action=~"rejoin|disarm"}[1h])) > 2.5
+        labels: { severity: warning }
+        annotations:
+          summary: "The automatic repair {{ $labels.action }} was needed {{ $value | printf \"%.0f\" }} times in an hour"
+          description: "rejoin: members keep losing their data. disarm: clients fill the store faster than space is recovered."
+          runbook: docs/alerts.md#repairsrepeat
+
+      - alert: RepairBlocked
+        expr: max by (job, repair) (watchraft_repair_blocked) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The automatic repair {{ $labels.repair }} cannot proceed"
+          description: "The console and the log line 'automatic repair cannot proceed' have the reason."
+          runbook: docs/alerts.md#repairblocked
+
   - name: watchraft.replica
     rules:
       - alert: ReplicaBehind

@@ -360,3 +360,24 @@ tests:
     promql_expr_test:
       - { eval_time: 3m, expr: *firing, exp_samples: [] }
       - { eval_time: 8m, expr: *firing, exp_samples: [{ labels: '{alertname="ReplicaBehind"}', value: 1 }] }
+
+  - name: RepairsRepeat, at the third rejoin in an hour under any leader; not for two, nor for compactions
+    interval: 1m
+    input_series:
+      - *up1
+      - { series: 'watchraft_repairs_total{job="etcd", instance="n1", action="rejoin"}', values: "0x10 1x10 2x100" }
+      - { series: 'watchraft_repairs_total{job="etcd", instance="n2", action="rejoin"}', values: "0x40 1x80" }
+      - { series: 'watchraft_repairs_total{job="etcd", instance="n1", action="compact"}', values: "0+1x120" }
+    promql_expr_test:
+      - { eval_time: 39m, expr: *firing, exp_samples: [] }
+      - { eval_time: 45m, expr: *firing, exp_samples: [{ labels: '{alertname="RepairsRepeat"}', value: 1 }] }
+      - { eval_time: 110m, expr: *firing, exp_samples: [] }
+
+  - name: RepairBlocked, after five minutes; not while one replacement waits for another
+    interval: 1m
+    input_series:
+      - *up1
+      - { series: 'watchraft_repair_blocked{job="etcd", instance="n1", repair="rejoin"}', values: "1 1 stale _x10 1x20" }
+    promql_expr_test:
+      - { eval_time: 7m, expr: *firing, exp_samples: [] }
+      - { eval_time: 25m, expr: *firing, exp_samples: [{ labels: '{alertname="RepairBlocked"}', value: 1 }] }

@@ -185,6 +185,23 @@ const CLUSTERING: readonly Flag[] = [
   idle('v2-deprecation', 'string', 'write-only', 'State of the v2 store.', 'there is none'),
 ];
 
+const REPAIR: readonly Flag[] = [
+  used('auto-rejoin', 'boolean', 'false', 'Replace this member under a new id if it has lost its data.'),
+  used('auto-promote-learners', 'boolean', 'false', 'Promote learners that have caught up.'),
+  used(
+    'auto-recover-space',
+    'boolean',
+    'false',
+    'Near a quota, compact the oldest history, defragment, and disarm NOSPACE.',
+  ),
+  used(
+    'auto-recover-space-min-history',
+    'string',
+    '0',
+    'History that is always kept: revisions, or a duration such as 10m.',
+  ),
+];
+
 const SECURITY: readonly Flag[] = [
   used('cert-file', 'string', '', 'Certificate of the client port.'),
   used('key-file', 'string', '', 'Its key.'),
@@ -323,6 +340,7 @@ const GENERAL: readonly Flag[] = [
 export const SECTIONS: readonly Section[] = [
   { title: 'Member', flags: MEMBER },
   { title: 'Clustering', flags: CLUSTERING },
+  { title: 'Automatic repair', flags: REPAIR },
   { title: 'Security', flags: SECURITY },
   { title: 'Auth', flags: AUTH },
   { title: 'Profiling and Monitoring', flags: MONITORING },

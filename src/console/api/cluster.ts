@@ -40,3 +40,10 @@ export function nameOf({ clientUrls, id, name, peerUrls }: Member): string {
   const [url = ''] = [...clientUrls, ...peerUrls];
   return name || url.replace(/^https?:\/\//, '') || id;
 }
+
+/** '0.3.0 (etcd 3.7.1)'. Undefined for a member that has not reported. */
+export function versionOf({ report, follows }: Member): string | undefined {
+  const { release = '', version } = report ?? follows ?? {};
+  if (version === undefined) return undefined;
+  return release === '' ? `etcd ${version}` : `${release} (etcd ${version})`;
+}

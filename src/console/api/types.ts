@@ -5,8 +5,19 @@
 
 import type { Key } from '../text/bytes.ts';
 
+export interface RepairEvent {
+  readonly atMs: number;
+  readonly what: string;
+  readonly reason: string;
+}
+
 export interface Report {
+  /** The version of etcd's API. */
   readonly version: string;
+  /** The version of watchraft. This and the repairs are empty or missing for releases before 0.3.0. */
+  readonly release?: string;
+  readonly repairs?: readonly RepairEvent[];
+  readonly blockedRepairs?: readonly { readonly reason: string }[];
   readonly atMs: number;
   readonly revision: number;
   readonly sizeBytes: number;
@@ -37,7 +48,7 @@ export interface Member {
    */
   readonly report?: Report;
   /** Given for a replica of a replica. */
-  readonly follows?: Pick<Report, 'version' | 'revision'>;
+  readonly follows?: Pick<Report, 'version' | 'release' | 'revision'>;
 }
 
 export interface Cluster {

@@ -1,6 +1,6 @@
 /** Whether all is well, who leads, and how busy it is. */
 
-import { cluster, isEmpty, nameOf, samples, servingMember } from '../api/cluster.ts';
+import { cluster, isEmpty, nameOf, samples, servingMember, versionOf } from '../api/cluster.ts';
 import type { Sample } from '../api/rates.ts';
 import type { Cluster, Member } from '../api/types.ts';
 import { Chart, type Line } from '../parts/chart.tsx';
@@ -9,6 +9,7 @@ import { Banner, Loading } from '../parts/notice.tsx';
 import { type Column, State, Table } from '../parts/table.tsx';
 import { compact, count, duration, plural, size } from '../text/numbers.ts';
 import { FirstKey } from './first-key.tsx';
+import { BlockedRepairs, Repairs } from './repairs.tsx';
 import { SlowWatchers } from './watchers.tsx';
 
 export function ClusterView() {
@@ -20,10 +21,12 @@ export function ClusterView() {
         {data !== undefined && <Health cluster={data} />}
       </div>
       {data !== undefined && <Alarms cluster={data} />}
+      {data !== undefined && <BlockedRepairs cluster={data} />}
       <Charts />
       <section class="card" aria-label="Members">
         {data === undefined ? <Loading rows={3} /> : <Members cluster={data} />}
       </section>
+      {data !== undefined && <Repairs cluster={data} />}
       {data !== undefined && isEmpty(data) && (
         <section class="card" aria-label="First steps">
           <FirstKey />
@@ -139,7 +142,7 @@ function Members({ cluster: { members, servedBy } }: { readonly cluster: Cluster
           </>
         ),
     },
-    { name: 'Version', cell: (member) => figuresOf(member)?.version },
+    { name: 'Version', cell: (member) => versionOf(member) },
   ];
   return (
     <Table

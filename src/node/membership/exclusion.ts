@@ -28,11 +28,13 @@ export const EMPTY_LOG_INDEX_MAX = 1;
 /** The cluster has removed this member. Its id is never used again. */
 export class MemberRemovedError extends Error {
   override readonly name = 'MemberRemovedError';
+  readonly id: bigint;
 
   constructor(id: bigint) {
     super(
       `the member ${raftId(id)} has been permanently removed from the cluster: to let it join again, delete its data directory and add it as a new member`,
     );
+    this.id = id;
   }
 }
 
@@ -80,8 +82,12 @@ export class Exclusions {
   /** Why the member is excluded; undefined if it is not. `emptyLog`: the member says that its log is empty. */
   why(id: bigint, emptyLog: boolean): Exclusion | undefined {
     if (this.#membership().wasRemoved(id)) return 'removed';
-    const hasHadLog = this.#nameOf(id) !== '' || this.#acknowledged(id) > EMPTY_LOG_INDEX_MAX;
-    return emptyLog && hasHadLog ? 'dataLost' : undefined;
+    return emptyLog && this.hasHadLog(id) ? 'dataLost' : undefined;
+  }
+
+  /** Whether this member knows that the other one has had a log. */
+  hasHadLog(id: bigint): boolean {
+    return this.#nameOf(id) !== '' || this.#acknowledged(id) > EMPTY_LOG_INDEX_MAX;
   }
 
   /** The members, with names from introductions that are not applied yet. */

@@ -7,9 +7,10 @@
  * Members are asked only while somebody looks. Callers at the same time share the answers.
  */
 
-import { type Clock, SERVER_VERSION } from '../../base/index.ts';
+import { type Clock, SERVER_VERSION, WATCHRAFT_VERSION } from '../../base/index.ts';
 import { decodePeerResponse, encodePeerRequest, type MemberReport, raftId } from '../../codec/index.ts';
 import type { PeerTransport } from '../../peer/index.ts';
+import type { MemoryStatus } from '../member.ts';
 import type { Node } from '../node.ts';
 
 /** How long a member may take to answer. */
@@ -43,11 +44,13 @@ export class MemberReports {
   /** By member id. Resolves within REPORT_MS_MAX. */
   collect(): Promise<ReadonlyMap<bigint, Reported>> {
     const now = this.#options.clock.now();
-    if (this.#last === undefined || now - this.#last.at > FRESH_MS) this.#last = { at: now, reports: this.#collect() };
+    if (this.#last === undefined || now - this.#last.at > FRESH_MS)
+      this.#last = { at: now, reports: this.collectFresh() };
     return this.#last.reports;
   }
 
-  async #collect(): Promise<ReadonlyMap<bigint, Reported>> {
+  /** Like collect, but does not reuse a recent result. */
+  async collectFresh(): Promise<ReadonlyMap<bigint, Reported>> {
     const { clock, node } = this.#options;
     const reports = node
       .members()
@@ -88,15 +91,17 @@ export interface Reporting extends Pick<Node, 'revision' | 'status' | 'watchable
 export function reportOf(node: Reporting, clock: Clock): MemberReport {
   const { store, watchable } = node;
   const { gauges } = watchable;
-  const { appliedIndex, quotaBytes, sizeBytes, sizeInUseBytes } = node.status();
+  const { appliedIndex, memory, quotaBytes, repairs, sizeBytes, sizeInUseBytes } = node.status();
   return {
     version: SERVER_VERSION,
+    release: WATCHRAFT_VERSION,
     atMs: Math.round(clock.now()),
     revision: node.revision,
     appliedIndex,
     sizeBytes,
     sizeInUseBytes,
     quotaBytes,
+    memoryUsage: memoryUsageOf(memory),
     keys: store.keys,
     puts: store.counters.puts,
     deletes: store.counters.deletes,
@@ -106,5 +111,14 @@ export function reportOf(node: Reporting, clock: Clock): MemberReport {
     slowWatchers: gauges.slowWatchers,
     delays: watchable.delays.counts,
     replicas: watchable.replicas(REPLICAS_MAX),
+    repairs: repairs?.events ?? [],
+    blockedRepairs: repairs?.blocked ?? [],
   };
+}
+
+/** The share of the memory quota that is used, or of the heap's quota if that is higher. 0 without a quota. */
+export function memoryUsageOf(memory: MemoryStatus | undefined): number {
+  if (memory === undefined || memory.quotaBytes <= 0) return 0;
+  const heapUsage = memory.heapQuotaBytes > 0 ? memory.heapBytes / memory.heapQuotaBytes : 0;
+  return Math.max(memory.bytes / memory.quotaBytes, heapUsage);
 }

@@ -16,7 +16,13 @@
 import { createHash } from 'node:crypto';
 import { type Clock, type ErrorCode, type Failpoints, RequestError } from '../../base/index.ts';
 import { encodeMemberUpdate, raftId } from '../../codec/index.ts';
-import { type ClusterMember, encodeMembershipChange, hasOneOf, type Membership } from '../../machine/index.ts';
+import {
+  type ClusterMember,
+  encodeMembershipChange,
+  hasOneOf,
+  type Membership,
+  type Replacement,
+} from '../../machine/index.ts';
 import { configurationOf, type MemberChange, type MemberId } from '../../raft/index.ts';
 import type { RaftLog } from '../log/raft-log.ts';
 import type { Outcome } from '../member.ts';
@@ -53,7 +59,7 @@ export interface MembershipChangesOptions {
 }
 
 interface Plan {
-  readonly change: MemberChange;
+  readonly changes: readonly MemberChange[];
   readonly added: readonly ClusterMember[];
   readonly removed: readonly bigint[];
 }
@@ -88,7 +94,7 @@ export class MembershipChanges {
       isLearner,
     };
     const change: MemberChange = { kind: isLearner ? 'addLearner' : 'addVoter', id: raftId(member.id) };
-    return { change, added: [member], removed: [], member };
+    return { changes: [change], added: [member], removed: [], member };
   }
 
   /** Rejects with RequestError memberNotFound, notEnoughStarted, unhealthy. */
@@ -98,7 +104,7 @@ export class MembershipChanges {
       const voters = this.#voters().filter((voter) => voter.id !== id);
       if (voters.length === 0 && !member.isLearner) fail('notEnoughStarted');
       if (!member.isLearner) this.#checkRemoval(voters);
-      return { change: { kind: 'remove', id: raftId(id) }, added: [], removed: [id] };
+      return { changes: [{ kind: 'remove', id: raftId(id) }], added: [], removed: [id] };
     });
   }
 
@@ -115,11 +121,26 @@ export class MembershipChanges {
       const isSafe = this.#started(voters) + 1 >= quorumOf(voters.length + 1);
       if (this.#options.strict && !isSafe) fail('notEnoughStarted');
       return {
-        change: { kind: 'addVoter', id: raftId(id) },
+        changes: [{ kind: 'addVoter', id: raftId(id) }],
         added: [{ ...member, isLearner: false }],
         removed: [],
       };
     });
+  }
+
+  /**
+   * Removes a member and adds a learner at its address, in one entry (repair/rejoin-rules.ts). It is proposed once, for
+   * the membership that the caller has just checked. Rejects with a RequestError.
+   */
+  async replace({ id: old, peerUrls }: ClusterMember, replacement: Replacement): Promise<ClusterMember> {
+    const id = this.#newId(peerUrls, Math.floor(replacement.atMs / 1000));
+    const member: ClusterMember = { id, name: '', peerUrls, clientUrls: [], isLearner: true, replacement };
+    const changes: readonly MemberChange[] = [
+      { kind: 'remove', id: raftId(old) },
+      { kind: 'addLearner', id: raftId(id) },
+    ];
+    await this.#propose({ changes, added: [member], removed: [old] });
+    return member;
   }
 
   /** Rejects with RequestError memberNotFound, peerUrlExists. */
@@ -262,7 +283,7 @@ export class MembershipChanges {
     }
   }
 
-  async #propose({ change, added, removed }: Plan): Promise<void> {
+  async #propose({ changes, added, removed }: Plan): Promise<void> {
     const { log, membership, proposer } = this.#options;
     const members = membership().list();
     const ids = (isLearner: boolean): MemberId[] =>
@@ -270,7 +291,7 @@ export class MembershipChanges {
     const basis = configurationOf(ids(false), ids(true));
     const outcome = await proposer.track((proposal, failed) => {
       const data = encodeMembershipChange({ proposal, added, removed });
-      log.proposeConfiguration({ kind: 'change', changes: [change], basis }, data, failed);
+      log.proposeConfiguration({ kind: 'change', changes, basis }, data, failed);
     });
     settled(outcome);
   }

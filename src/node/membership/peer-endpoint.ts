@@ -1,7 +1,7 @@
 /** What a member offers to the others (PeerReceiver), from before it is complete until its end. */
 
-import { type Bytes, RequestError } from '../../base/index.ts';
-import { memberIdOf, type WalMetadata } from '../../codec/index.ts';
+import { RequestError } from '../../base/index.ts';
+import { memberIdOf, type RejoinRequest, type RejoinVerdict, type WalMetadata } from '../../codec/index.ts';
 import type { ClusterMember } from '../../machine/index.ts';
 import type { OutgoingSnapshot, PeerReceiver, PeerTransport } from '../../peer/index.ts';
 import type { Wal } from '../../storage/index.ts';
@@ -16,12 +16,14 @@ export interface PeerEndpoint extends PeerReceiver {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   members(): readonly ClusterMember[];
+  /** Judges the request of a member without a log. Rejects while this member is starting. */
+  rejoin(request: RejoinRequest): Promise<RejoinVerdict>;
   /** The whole state, for a member that has lost its own. */
   state(): Promise<OutgoingSnapshot>;
 }
 
-/** Answers a question of another member. */
-export type Answers = (question: Bytes) => Promise<Bytes>;
+/** The handlers that need a running node. */
+export type PeerHandlers = Pick<PeerEndpoint, 'answer' | 'rejoin'>;
 
 export interface PeerEndParts {
   readonly identity: NodeIdentity;
@@ -32,12 +34,12 @@ export interface PeerEndParts {
   readonly exclusions: Exclusions;
   /** Undefined while the member is being created. */
   readonly node: () => Node | undefined;
-  readonly answers: () => Answers | undefined;
+  readonly handlers: () => PeerHandlers | undefined;
   readonly transport: () => PeerTransport | undefined;
 }
 
 export function peerEnd(parts: PeerEndParts): PeerEndpoint {
-  const { identity, fatal, metadata, wal, state, exclusions, node, answers, transport } = parts;
+  const { identity, fatal, metadata, wal, state, exclusions, node, handlers, transport } = parts;
   // A snapshot is in the store first, and then in the log: the next start would take it from there (installedAhead).
   const hasEmptyLog = (): boolean => Math.max(wal.lastIndex, state.backend.applied.index) <= EMPTY_LOG_INDEX_MAX;
   // A member with an empty log ignores peers that ignore it: they know that it once had a log.
@@ -69,10 +71,7 @@ export function peerEnd(parts: PeerEndParts): PeerEndpoint {
     },
     receiveSnapshot: (message, chunks) =>
       (listensTo(message.from) ? node()?.receiveSnapshot(message, chunks) : undefined) ?? Promise.reject(starting()),
-    answer: async (question) => {
-      const answer = answers();
-      if (answer === undefined) throw new RequestError('noLeader');
-      return await answer(question);
-    },
+    answer: (request) => handlers()?.answer(request) ?? Promise.reject(new RequestError('noLeader')),
+    rejoin: (request) => handlers()?.rejoin(request) ?? Promise.reject(new RequestError('noLeader')),
   };
 }

@@ -6,7 +6,14 @@
 import type { Logger } from '../../base/index.ts';
 import { type PeerMember, type PeerMembers, raftId } from '../../codec/index.ts';
 import { bootstrapProblem, clusterIdOf, memberIdOf, type ServerConfig } from '../../config/index.ts';
-import { addCommand, type ClusterMember, DataLostError, type NodeIdentity } from '../../node/index.ts';
+import {
+  addCommand,
+  type ClusterMember,
+  DataLostError,
+  isAt,
+  type NodeIdentity,
+  type Start,
+} from '../../node/index.ts';
 import { fetchMembers, fetchMembersFromAny, type OpenChannel, type PeerAddress } from '../../peer/index.ts';
 
 export interface NewCluster {
@@ -161,8 +168,13 @@ export function joinedCluster(config: ServerConfig, answers: readonly PeerMember
   return { identity, firstMembers: [], peers: members.map(addressOf) };
 }
 
-const isAt = (urls: readonly string[], { peerUrls }: PeerMember): boolean =>
-  [...urls].sort().join() === [...peerUrls].sort().join();
+/** For a member that --auto-rejoin has given an id. */
+export function assignedCluster(
+  config: ServerConfig,
+  { clusterId, id, members }: Extract<Start, { kind: 'join' }>,
+): NewCluster {
+  return { identity: identityOf(config, clusterId, id), firstMembers: [], peers: members.map(addressOf) };
+}
 
 const addressOf = ({ id, peerUrls }: PeerMember): PeerAddress => ({ id: raftId(id), urls: peerUrls });
 

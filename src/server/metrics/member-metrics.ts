@@ -17,7 +17,7 @@ import type { CallObserver } from '../../wire/index.ts';
 import { NOTHING_YET, storeGauges } from './store-gauges.ts';
 
 /** The sources that are read at each scrape. */
-export type MetricsSource = Pick<Parameters<typeof createMetrics>[0], 'live' | 'alarms' | 'disks'>;
+export type MetricsSource = Pick<Parameters<typeof createMetrics>[0], 'live' | 'alarms' | 'disks' | 'repairs'>;
 
 export interface MemberMetrics {
   readonly metrics: Metrics;
@@ -107,6 +107,7 @@ export function memberMetrics(options: MemberMetricsOptions): MemberMetrics {
     live: () => source?.live() ?? NOTHING_YET,
     alarms: () => source?.alarms() ?? [],
     disks: () => source?.disks() ?? [],
+    repairs: () => source?.repairs?.(),
     more: options.more,
     fileEnds: options.fileEnds,
   });
@@ -195,7 +196,12 @@ function callObserver(metrics: Metrics, { clock, logger, warningMs }: MemberMetr
 
 export function metricsOf(booted: BootedNode): MetricsSource {
   const { node } = booted;
-  return { live: () => live(booted), alarms: () => node.status().alarms, disks: () => node.status().disks };
+  return {
+    live: () => live(booted),
+    alarms: () => node.status().alarms,
+    disks: () => node.status().disks,
+    repairs: () => node.repairs.status,
+  };
 }
 
 function live({ node, wal }: BootedNode): ReturnType<MetricsSource['live']> {

@@ -12,7 +12,7 @@ import {
   peerMethods,
   REQUESTS_IN_FLIGHT_MAX,
 } from '../../peer/index.ts';
-import { ClientPort, getOnly, unobserved } from '../../wire/index.ts';
+import { ClientPort, getOnly, type Method, unobserved } from '../../wire/index.ts';
 import { listenAll } from './listen.ts';
 import type { MemberTls } from './member-tls.ts';
 
@@ -35,7 +35,7 @@ export interface PeerPortOptions {
 
 /** Rejects if it cannot listen at one of the addresses; then none is open. */
 export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwork> {
-  const { config, clock, logger, tls, observer, urls, end } = options;
+  const { clock, logger, tls, observer, urls, end } = options;
   const { clusterId } = end;
   const memberId = raftId(end.memberId);
   const transport = new GrpcPeers({
@@ -51,20 +51,40 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwor
     excluded: (why) => end.excluded?.(why),
     reportDown: (peer, isDown) => end.reportDown?.(peer, isDown),
   });
+  const methods = peerMethods({
+    clusterId,
+    memberId,
+    receiver: end,
+    heardFrom: (peer) => transport.heardFrom(peer),
+    members: () => end.members(),
+    rejoin: (request) => end.rejoin(request),
+    state: () => end.state(),
+    clock,
+    logger,
+    observer,
+  });
+  try {
+    const port = await listenForPeers(methods, options);
+    const close = async (): Promise<void> => {
+      await transport.close();
+      await port.close();
+    };
+    return { transport, close };
+  } catch (error) {
+    await transport.close();
+    throw error;
+  }
+}
+
+/** Serves these methods at --listen-peer-urls, to the peers that the TLS settings admit. Rejects like openPeerPort. */
+export async function listenForPeers(
+  methods: ReadonlyMap<string, Method>,
+  { config, clock, logger, tls }: Pick<PeerPortOptions, 'config' | 'clock' | 'logger' | 'tls'>,
+): Promise<{ close(): Promise<void> }> {
   const port = await ClientPort.make({
     wire: config.wire,
     grpc: {
-      methods: peerMethods({
-        clusterId,
-        memberId,
-        receiver: end,
-        heardFrom: (peer) => transport.heardFrom(peer),
-        members: () => end.members(),
-        state: () => end.state(),
-        clock,
-        logger,
-        observer,
-      }),
+      methods,
       requestBytesMax: PEER_REQUEST_BYTES_MAX,
       streamsMax: REQUESTS_IN_FLIGHT_MAX,
       keepaliveIntervalMs: KEEPALIVE_INTERVAL_MS,
@@ -80,10 +100,7 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwor
     },
     onRejected: tls.refused('peer'),
   });
-  const close = async (): Promise<void> => {
-    await transport.close();
-    await port.close(CLOSE_GRACE_MS);
-  };
+  const close = (): Promise<void> => port.close(CLOSE_GRACE_MS);
   try {
     await listenAll(
       {
@@ -98,7 +115,7 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwor
     await close();
     throw error;
   }
-  return { transport, close };
+  return { close };
 }
 
 const version = (): { status: number; headers: Record<string, string>; body: string } => ({

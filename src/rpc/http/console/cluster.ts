@@ -54,10 +54,10 @@ function reachOf(reported: Reported): { readonly isReachable: boolean; readonly 
 /** The replicas that follow a member. A replica's introduction is foreign text, so only valid fields are taken. */
 export function followersOf({ replicas }: MemberReport): readonly Fields[] {
   return replicas.map(({ introduction, revision }) => {
-    const { id, name, version, clientUrls } = fieldsIn(introduction);
+    const { id, name, version, release, clientUrls } = fieldsIn(introduction);
     const urls = Array.isArray(clientUrls) ? clientUrls.filter((url) => typeof url === 'string') : [];
     const places = { peerUrls: [], clientUrls: urls };
-    const follows = { version: textOf(version), revision };
+    const follows = { version: textOf(version), release: textOf(release), revision };
     return { id: textOf(id), name: textOf(name), role: 'replica', ...places, alarms: [], isReachable: true, follows };
   });
 }
