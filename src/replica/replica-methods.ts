@@ -94,7 +94,7 @@ export function replicaMethods(options: ReplicaMethodsOptions): Methods {
   const watchAnywhere = (): Method => splitWatch(watchHere, existing(methods, WATCH), { holds, reached });
   methods.set(WATCH, keys.isEverything ? watchHere : watchAnywhere());
   for (const name of [...READS, WATCH]) methods.set(name, intercept(name, existing(methods, name), checked));
-  for (const [name, method] of healthMethods(options.serving)) methods.set(name, method);
+  for (const [name, method] of healthMethods(options.serving, member)) methods.set(name, method);
   return methods;
 }
 

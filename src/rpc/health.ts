@@ -37,9 +37,17 @@ export class ServingState {
   }
 }
 
-export function healthMethods(state: ServingState): readonly (readonly [string, Method])[] {
+/** As in etcd, a Check that requires a leader fails without one. So clients can find a member that is partitioned. */
+export function healthMethods(
+  state: ServingState,
+  member: { readonly leader: bigint },
+): readonly (readonly [string, Method])[] {
+  const handler = (request: Bytes, call: CallContext): Message => {
+    if (member.leader === 0n && call.metadata.get('hasleader') === 'true') throw new RequestError('noLeader');
+    return check(state, request);
+  };
   return [
-    ['/grpc.health.v1.Health/Check', { kind: 'unary', handler: (request) => check(state, request) }],
+    ['/grpc.health.v1.Health/Check', { kind: 'unary', handler }],
     [
       '/grpc.health.v1.Health/Watch',
       { kind: 'serverStream', handler: (request, stream, call) => watch(state, request, stream, call) },

@@ -63,8 +63,8 @@ export function services(options: ServicesOptions): Methods {
   for (const [name, method] of electionMethods(member, recipes)) methods.set(name, method);
   const interceptors = [preconditions(options), guard(member, callers)];
   for (const [name, method] of methods) methods.set(name, intercept(name, method, ...interceptors));
-  // Health is served with or without a leader.
-  for (const [name, method] of healthMethods(options.serving)) methods.set(name, method);
+  // Learners serve health checks too.
+  for (const [name, method] of healthMethods(options.serving, member)) methods.set(name, method);
   for (const [name, { kind }] of methods) {
     assert(METHOD_TABLE.get(name)?.kind === kind, `${name} is not in the method table as ${kind}`);
   }
