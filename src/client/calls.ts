@@ -1,6 +1,7 @@
 /** The calls of etcd's API, each with its answer as plain data. `Client` adds what is built from them. */
 
 import type { Bytes } from '../base/index.ts';
+import type { Retry } from '../failover/index.ts';
 import { etcdserverpb } from '../gen/etcd.js';
 import { Auth } from './admin/auth.ts';
 import { type HashKvResult, hashKvResult, type MemberStatus, statusResult } from './admin/maintenance.ts';
@@ -57,7 +58,6 @@ import { checkNames, EXTENT } from './options.ts';
 import { printAs } from './printing.ts';
 import { type Fence, FencedError, fenceOf } from './recipes/fence.ts';
 import type { RawStream, StreamListeners } from './transport/connection.ts';
-import type { Retry } from './transport/retry.ts';
 import { CALL, type CallOptions, type Transport } from './transport/transport.ts';
 import type { Watch } from './watch/watch.ts';
 import type { WatchOptions, WatchStream } from './watch/watch-stream.ts';
@@ -179,7 +179,7 @@ export class ClientCalls {
   }
 
   /**
-   * A watch for parts of the client, which read all events at once.
+   * A watch for parts of the client, which read all events at once. It ends without an error when its stream is lost.
    * @internal
    */
   watchPromptly(key: BytesInput, options: WatchOptions): Watch {
@@ -188,7 +188,15 @@ export class ClientCalls {
 
   /** Opens another stream for watches. A slow reader holds back only the watches of its stream. */
   watchStream(): WatchStream {
-    return this.#core.newStream(this.#space);
+    return this.#core.newStream(this.#space, true);
+  }
+
+  /**
+   * A stream whose watches end without an error when it is lost.
+   * @internal
+   */
+  viewStream(): WatchStream {
+    return this.#core.newStream(this.#space, false);
   }
 
   /** Grants a lease of `ttl` seconds. Without an `id` the server chooses one. */

@@ -22,21 +22,22 @@ export class Core {
 
   /** The stream of `client.watch`. */
   get sharedStream(): WatchStream {
-    this.#sharedStream ??= this.newStream(WHOLE_STORE);
+    this.#sharedStream ??= this.newStream(WHOLE_STORE, true);
     return this.#sharedStream;
   }
 
   /**
    * The stream for watches of the client itself, which are read at once. So a slow reader of the shared stream does not
-   * hold them back.
+   * hold them back. They end when the stream is lost.
    */
   get promptStream(): WatchStream {
-    this.#promptStream ??= this.newStream(WHOLE_STORE);
+    this.#promptStream ??= this.newStream(WHOLE_STORE, false);
     return this.#promptStream;
   }
 
-  newStream(space: Keyspace): WatchStream {
-    const stream = new WatchStream(this.transport, space, () => this.#streams.delete(stream));
+  newStream(space: Keyspace, resumes: boolean): WatchStream {
+    const onClose = (): void => void this.#streams.delete(stream);
+    const stream: WatchStream = new WatchStream({ transport: this.transport, space, resumes, onClose });
     this.#streams.add(stream);
     return stream;
   }

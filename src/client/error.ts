@@ -2,13 +2,14 @@
  * The errors of the client:
  *
  *     ClientError          a call failed, at the server or on the way to it
- *     CompactedError       a watch asked for revisions that are compacted: read the range again, and watch from there
+ *     CompactedError       the revisions that a watch needs are gone: read the range again, and watch from there
  *     WatchCanceledError   the server ended a watch for another reason
  *
  * An aborted call rejects with the reason of its AbortSignal. A value of the wrong type is a TypeError.
  */
 
 import { ERRORS, type ErrorCode, Status } from '../base/index.ts';
+import { isUnsent } from '../failover/index.ts';
 
 const CODES_BY_TEXT: ReadonlyMap<string, ErrorCode> = new Map(
   Object.entries(ERRORS).map(([code, row]) => [row.text, code as ErrorCode]),
@@ -16,22 +17,6 @@ const CODES_BY_TEXT: ReadonlyMap<string, ErrorCode> = new Map(
 
 const STATUS_NAMES: ReadonlyMap<Status, StatusName> = new Map(
   Object.entries(Status).map(([name, status]) => [status, name as StatusName]),
-);
-
-/**
- * The messages of grpc-js for a call that no server has processed: there was no connection, or the server rejected the
- * stream (REFUSED_STREAM), or it left the stream out of those that it still answers (GOAWAY). When the deadline ends a
- * call that had a connection, the message names it as remote_addr. 'No login' is the client's own.
- */
-const NOT_TAKEN_UP = new RegExp(
-  [
-    '^No connection established',
-    '^No login',
-    '^Name resolution failed',
-    '^Failed to start HTTP/2 stream',
-    '^Stream refused by server',
-    '^Deadline exceeded after (?!.*remote_addr=)',
-  ].join('|'),
 );
 
 /** The messages for a call that was not begun, or that the server has not read. Another attempt would end the same. */
@@ -74,7 +59,7 @@ export class ClientError extends Error {
 
   /** Whether no server has processed the request. */
   get unsent(): boolean {
-    return NOT_TAKEN_UP.test(this.message);
+    return isUnsent(this);
   }
 }
 
@@ -89,15 +74,22 @@ function codeOfStatus(status: Status, unsent: boolean): ClientErrorCode {
   return STATUS_NAMES.get(status) ?? 'unknown';
 }
 
-/** A watch needs revisions that are compacted. */
+/** A watch needs revisions that are compacted, or that were lost when the store was emptied or restored. */
 export class CompactedError extends Error {
   override readonly name = 'CompactedError';
-  /** The oldest revision that a watch may start from. */
+  /** The oldest revision that a watch may start from. If the history has changed: the store's current revision. */
   readonly compactRevision: number;
+  /** Whether the store has another history than the one that was watched. Its revision may have gone back. */
+  readonly historyChanged: boolean;
 
-  constructor(compactRevision: number) {
-    super(`the revisions before ${compactRevision} have been compacted`);
+  constructor(compactRevision: number, historyChanged = false) {
+    super(
+      historyChanged
+        ? `the store was emptied or restored: it has another history now, at revision ${compactRevision}`
+        : `the revisions before ${compactRevision} have been compacted`,
+    );
     this.compactRevision = compactRevision;
+    this.historyChanged = historyChanged;
   }
 }
 

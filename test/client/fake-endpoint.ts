@@ -40,14 +40,18 @@ export class FakeEndpoint implements AsyncDisposable {
     });
   }
 
-  static async start(reaction: Reaction): Promise<FakeEndpoint> {
+  static async start(reaction: Reaction, host = '127.0.0.1', port = 0): Promise<FakeEndpoint> {
     const fake = new FakeEndpoint(reaction);
-    await new Promise<void>((resolve) => fake.#server.listen(0, '127.0.0.1', resolve));
+    await new Promise<void>((resolve) => fake.#server.listen(port, host, resolve));
     return fake;
   }
 
+  get port(): number {
+    return (this.#server.address() as AddressInfo).port;
+  }
+
   get endpoint(): string {
-    return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    return `127.0.0.1:${this.port}`;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -59,8 +59,8 @@ interface Sending {
 class Members {
   readonly asked: { readonly endpoint: string; readonly id: bigint }[] = [];
   streams = 0;
-  readonly signsIn = false;
-  readonly renewToken = (): Promise<void> => Promise.resolve();
+  readonly hasCredentials = false;
+  readonly invalidateToken = (): void => undefined;
   readonly #process: Process;
   latencyMs: readonly number[];
   #arriving: Arriving[] = [];
@@ -221,8 +221,8 @@ test('a client that is closed refuses to keep a lease alive, and leaves it at th
     duplex: () => {
       throw closed;
     },
-    signsIn: false,
-    renewToken: () => Promise.resolve(),
+    hasCredentials: false,
+    invalidateToken: () => undefined,
     failed: () => undefined,
   };
   expect(() => new KeepAlives(transport, process).keepAlive(7n)).toThrow(closed);
@@ -230,24 +230,27 @@ test('a client that is closed refuses to keep a lease alive, and leaves it at th
   process.run(1000);
 });
 
-test.each([true, false])('a lease outlives a refused token if the client can sign in again: %s', async (signsIn) => {
-  const process = new Process();
-  const streams: StreamListeners[] = [];
-  let renewals = 0;
-  const members = new Members(process, [0]);
-  const transport = {
-    signsIn,
-    renewToken: async () => void renewals++,
-    failed: () => undefined,
-    duplex: (method: string, listeners: StreamListeners) => {
-      streams.push(listeners);
-      return members.duplex(method, listeners);
-    },
-  };
-  const alive = new KeepAliveStream(transport, process).keepAlive(1n);
-  process.run(1000);
-  await alive.begun;
-  streams[0]?.onEnd({ code: Status.unauthenticated, message: 'etcdserver: invalid auth token' });
-  process.run(3 * TTL_SECONDS * 1000);
-  expect([alive.signal.aborted, renewals, streams.length]).toEqual(signsIn ? [false, 1, 2] : [true, 0, 1]);
-});
+test.each([true, false])(
+  'a lease outlives a refused token if the client can sign in again: %s',
+  async (hasCredentials) => {
+    const process = new Process();
+    const streams: StreamListeners[] = [];
+    let renewals = 0;
+    const members = new Members(process, [0]);
+    const transport = {
+      hasCredentials,
+      invalidateToken: () => void renewals++,
+      failed: () => undefined,
+      duplex: (method: string, listeners: StreamListeners) => {
+        streams.push(listeners);
+        return members.duplex(method, listeners);
+      },
+    };
+    const alive = new KeepAliveStream(transport, process).keepAlive(1n);
+    process.run(1000);
+    await alive.begun;
+    streams[0]?.onEnd({ code: Status.unauthenticated, message: 'etcdserver: invalid auth token' });
+    process.run(3 * TTL_SECONDS * 1000);
+    expect([alive.signal.aborted, renewals, streams.length]).toEqual(hasCredentials ? [false, 1, 2] : [true, 0, 1]);
+  },
+);

@@ -1,6 +1,16 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { HEALTHY, Link, LinkProxy } from '../../cluster/proxy/index.ts';
-import { type Client, ClientError, connect, FencedError, put, textOf, txn } from '../../src/client/index.ts';
+import {
+  type Client,
+  ClientError,
+  connect,
+  FencedError,
+  LeaseLostError,
+  put,
+  textOf,
+  txn,
+} from '../../src/client/index.ts';
+import { GrpcProxy } from '../support/grpc-proxy.ts';
 import { takePorts } from '../support/ports.ts';
 import { installed, type Running, running } from '../support/servers.ts';
 
@@ -97,6 +107,40 @@ describe.each(installed())('locks against $name', (target) => {
     expect(String(await lost)).toContain('LeaseLostError');
     expect(lock.isHeld).toBe(false);
     await lock.release();
+  });
+
+  test.each([
+    ['lock', () => client.lock('deleted', { ttl: 600 })],
+    ['leadership', () => client.election('deleted').campaign('host', { ttl: 600 })],
+  ])('a %s is lost when its key is deleted by hand', async (_kind, take) => {
+    const first = await take();
+    await client.put('held-with-it', '', { lease: first.lease });
+    const next = take();
+    await client.del(first.key);
+    await using second = await next;
+    await expect.poll(() => first.signal.reason).toBeInstanceOf(LeaseLostError);
+    expect([first.isHeld, second.isHeld]).toEqual([false, true]);
+    await expect.poll(async () => (await client.get('held-with-it')).count).toBe(0);
+  });
+
+  test('notice what happened while they were disconnected', async () => {
+    await using proxy = await GrpcProxy.start(server.server.endpoint);
+    await using remote = connect({ endpoints: [proxy.endpoint] });
+    const [lost, kept] = [await remote.lock('gap/lost', { ttl: 600 }), await remote.lock('gap/kept', { ttl: 600 })];
+    const barrier = client.barrier('gap/barrier');
+    await barrier.hold();
+    const reads = proxy.count('Range');
+    const passed = remote.barrier('gap/barrier').wait();
+    await expect.poll(() => proxy.count('Range')).toBeGreaterThan(reads);
+    await remote.get('after the read of the barrier');
+    proxy.set(() => 'stopped');
+    await barrier.release();
+    await barrier.hold();
+    await client.compact((await client.del(lost.key)).revision);
+    proxy.set(() => 'pass');
+    await passed;
+    await expect.poll(() => lost.signal.reason).toBeInstanceOf(LeaseLostError);
+    expect(kept.isHeld).toBe(true);
   });
 
   test('of a closed client are lost when their TTL has passed, unless they were released', async () => {

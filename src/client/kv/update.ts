@@ -11,7 +11,7 @@ import { REAL_CLOCK } from '../../clock/index.ts';
 import type { ClientCalls, WriteOptions } from '../calls.ts';
 import { ClientError } from '../error.ts';
 import { checkNames, type Names } from '../options.ts';
-import { retryWaitMs } from '../transport/retry.ts';
+import { backoffMs } from '../transport/backoff.ts';
 import type { Transport } from '../transport/transport.ts';
 import { type BytesInput, bytesOfInput } from './key-input.ts';
 import { del, type PutOptions, put } from './kv.ts';
@@ -88,6 +88,6 @@ export async function update(
       throw new ClientError(Status.deadlineExceeded, 'others changed the value at each attempt, until the deadline');
     }
     // Waits longer after each attempt, so that one of many writers gets through.
-    await sleep(retryWaitMs(attempt) / 4);
+    await sleep(backoffMs(attempt) / 4);
   }
 }

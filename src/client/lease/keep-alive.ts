@@ -18,16 +18,16 @@
 
 import { type Bytes, type Clock, Status, type Timer } from '../../base/index.ts';
 import { backgroundTimer } from '../../clock/index.ts';
+import { isStaleTokenMessage } from '../../failover/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { ClientError, closedError } from '../error.ts';
 import { bigintOf, numberOf } from '../integer.ts';
-import { isStaleToken } from '../transport/authenticator.ts';
+import { backoffMs } from '../transport/backoff.ts';
 import type { RawStream, StreamStatus } from '../transport/connection.ts';
-import { retryWaitMs } from '../transport/retry.ts';
 import type { Transport } from '../transport/transport.ts';
 import { LeaseLostError, leaseField } from './lease.ts';
 
-export type KeepAliveTransport = Pick<Transport, 'duplex' | 'failed' | 'signsIn' | 'renewToken'>;
+export type KeepAliveTransport = Pick<Transport, 'duplex' | 'failed' | 'hasCredentials' | 'invalidateToken'>;
 
 /** A lease that is kept alive, until `stop` or until it is lost. Made by `client.keepAlive(id)`. */
 export interface KeepAlive {
@@ -246,14 +246,18 @@ export class KeepAliveStream {
   #openWhenDue(now: number): void {
     if (now < this.#openAt) return;
     this.#heardAt = this.#listenedMs;
-    const raw: RawStream = this.#transport.duplex(METHOD, {
-      onMessage: (message) => {
-        if (this.#raw === raw) this.#receive(raw, message);
+    const raw: RawStream = this.#transport.duplex(
+      METHOD,
+      {
+        onMessage: (message) => {
+          if (this.#raw === raw) this.#receive(raw, message);
+        },
+        onEnd: (status) => {
+          if (this.#raw === raw) this.#ended(raw, status);
+        },
       },
-      onEnd: (status) => {
-        if (this.#raw === raw) this.#ended(raw, status);
-      },
-    });
+      { isMovable: true },
+    );
     this.#raw = raw;
     for (const kept of this.#all()) kept.nextAt = 0;
     this.#askAllDue(now);
@@ -278,9 +282,9 @@ export class KeepAliveStream {
 
   #ended(raw: RawStream, { code, message }: StreamStatus): void {
     const error = new ClientError(code, message);
-    if (this.#transport.signsIn && isStaleToken(error)) {
+    if (this.#transport.hasCredentials && isStaleTokenMessage(message)) {
       // If there is no other token, the next stream ends with the reason.
-      this.#transport.renewToken().catch(() => undefined);
+      this.#transport.invalidateToken();
     } else if (FATAL.has(code)) {
       for (const kept of this.#all()) this.#lose(kept, error);
     }
@@ -292,7 +296,7 @@ export class KeepAliveStream {
     raw.cancel();
     for (const kept of this.#all()) kept.sentAt = undefined;
     this.#transport.failed(raw.endpoint);
-    this.#openAt = this.#clock.now() + retryWaitMs(++this.#attempt);
+    this.#openAt = this.#clock.now() + backoffMs(++this.#attempt);
   }
 
   #lose(kept: Kept, error: Error): void {

@@ -16,7 +16,7 @@ import type { ClientCalls } from '../calls.ts';
 import { ClientError } from '../error.ts';
 import type { BytesInput } from '../kv/key-input.ts';
 import { printAs } from '../printing.ts';
-import { retryWaitMs } from '../transport/retry.ts';
+import { backoffMs } from '../transport/backoff.ts';
 import { Session, type SessionOptions } from './session.ts';
 
 /** A key that is kept in the store until `close`. Made by `client.register()`. */
@@ -102,7 +102,7 @@ export class Registration implements AsyncDisposable {
       } catch (error) {
         if (error instanceof ClientError && error.status === Status.canceled) return undefined;
         this.#failure = error instanceof Error ? error : new Error(String(error));
-        await sleep(retryWaitMs(attempt));
+        await sleep(backoffMs(attempt));
       }
     }
     return undefined;

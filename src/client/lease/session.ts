@@ -8,12 +8,12 @@
 
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isTransient } from '../../failover/index.ts';
 import type { ClientCalls } from '../calls.ts';
 import { ClientError } from '../error.ts';
 import { checkNames, type Names } from '../options.ts';
 import { printAs } from '../printing.ts';
 import { unlessAborted } from '../transport/deadline.ts';
-import { isReasonToLeave } from '../transport/retry.ts';
 import type { KeepAlive } from './keep-alive.ts';
 
 /** Options of `client.session`. */
@@ -87,7 +87,7 @@ export class Session implements AsyncDisposable {
         await this.#client.leaseRevoke(this.lease);
         return;
       } catch (error) {
-        if (!(error instanceof ClientError) || !isReasonToLeave(error)) return;
+        if (!(error instanceof ClientError) || !isTransient(error)) return;
       }
     }
   }

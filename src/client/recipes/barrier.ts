@@ -51,9 +51,13 @@ export class Barrier {
     const patience = new Deadline(`the barrier '${this.name}' was not released`, options);
     const { signal } = patience;
     try {
+      let heldAt: number | undefined;
       for (;;) {
-        const { count, revision } = await persistently(signal, () => this.#client.get(this.name, { signal }));
-        if (count === 0) return;
+        const { kvs, revision } = await persistently(signal, () => this.#client.get(this.name, { signal }));
+        const createRevision = kvs[0]?.createRevision;
+        heldAt ??= createRevision;
+        // A key that was created again was released in between.
+        if (createRevision === undefined || createRevision !== heldAt) return;
         if (patience.isNone) throw patience.tooLate();
         const release = { startRevision: revision + 1, filters: ['noPut'], signal } as const;
         if (await untilChanged(this.#client, this.name, release)) return;

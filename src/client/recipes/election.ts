@@ -9,24 +9,23 @@
 
 import type { ClientCalls } from '../calls.ts';
 import { type BytesInput, checkName } from '../kv/key-input.ts';
-import type { Session } from '../lease/session.ts';
 import type { KeyValue } from '../message.ts';
 import { printAs } from '../printing.ts';
 import type { CallOptions } from '../transport/transport.ts';
 import { leavable } from '../watch/cancellable-iterator.ts';
-import { Lock, type LockOptions, takeTurn } from './lock.ts';
+import { Lock, type LockOptions, type Turn, takeTurn } from './lock.ts';
 import { type Place, persistently, untilChanged } from './wait-queue.ts';
 
-/** The leadership of an election. It lasts until `resign`, or until its lease is lost: `signal` tells. */
+/** The leadership of an election. It lasts until `resign`, or until its lease is lost or its key is deleted. */
 export class Leadership extends Lock {
   readonly #client: ClientCalls;
   readonly #place: Place;
 
   /** @internal */
-  constructor(client: ClientCalls, name: string, place: Place, session: Session) {
-    super(client, name, place, session);
+  constructor(client: ClientCalls, name: string, turn: Turn) {
+    super(client, name, turn);
     this.#client = client;
-    this.#place = place;
+    this.#place = turn.place;
   }
 
   /**
@@ -65,8 +64,8 @@ export class Election {
    */
   async campaign(value: BytesInput, options: LockOptions = {}): Promise<Leadership> {
     const { name } = this;
-    const { place, session } = await takeTurn(this.#client, { name, own: name, others: `${name}/`, value }, options);
-    return new Leadership(this.#client, name, place, session);
+    const turn = await takeTurn(this.#client, { name, own: name, others: `${name}/`, value }, options);
+    return new Leadership(this.#client, name, turn);
   }
 
   /** The leader's key and value; undefined if there is no leader. Rejects with a ClientError. */
@@ -85,12 +84,14 @@ export class Election {
   }
 
   async *#leaders(signal: AbortSignal, left: AbortSignal): AsyncGenerator<KeyValue | undefined, void, undefined> {
-    let told: number | undefined;
+    let last: KeyValue | undefined;
+    let isFirst = true;
     try {
       for (;;) {
         const { leader, revision } = await persistently(signal, () => this.#read({ signal }));
-        if (leader?.modRevision !== told || told === undefined) yield leader;
-        told = leader?.modRevision;
+        if (isFirst || !isSameLeader(leader, last)) yield leader;
+        isFirst = false;
+        last = leader;
         const change = { startRevision: revision + 1, signal };
         if (leader !== undefined) await untilChanged(this.#client, leader.key, change);
         else await untilChanged(this.#client, `${this.name}/`, { ...change, prefix: true, filters: ['noDelete'] });
@@ -105,4 +106,12 @@ export class Election {
     const { kvs, revision } = await this.#client.get(`${this.name}/`, { ...options, ...oldest });
     return { leader: kvs[0], revision };
   }
+}
+
+/** The revision alone would not do: after the store was emptied, another leader may have the same one. */
+function isSameLeader(a: KeyValue | undefined, b: KeyValue | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  return (
+    a.modRevision === b.modRevision && Buffer.compare(a.key, b.key) === 0 && Buffer.compare(a.value, b.value) === 0
+  );
 }

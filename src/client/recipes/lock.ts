@@ -10,7 +10,7 @@
  *     read lock          NAME/read/<lease>      waits for the writers before it
  */
 
-import type { Bytes } from '../../base/index.ts';
+import { type Bytes, Status } from '../../base/index.ts';
 import type { ClientCalls } from '../calls.ts';
 import { ClientError } from '../error.ts';
 import { type BytesInput, checkName } from '../kv/key-input.ts';
@@ -20,7 +20,7 @@ import { checkNames, type Names } from '../options.ts';
 import { printAs } from '../printing.ts';
 import { Deadline, WAIT, type WaitOptions } from '../transport/deadline.ts';
 import type { Fence } from './fence.ts';
-import { enterLine, type Place, untilChanged, whoIsBefore } from './wait-queue.ts';
+import { enterLine, guardKey, type Place, untilChanged, whoIsBefore } from './wait-queue.ts';
 
 /** Options of locks and of `Election.campaign`. */
 export interface LockOptions extends WaitOptions {
@@ -45,7 +45,7 @@ export interface LineOptions {
   readonly value: BytesInput;
 }
 
-/** A lock that is held. It ends with `release`, or when its lease is lost: `signal` tells. */
+/** A lock that is held. It ends with `release`, or when its lease is lost or its key is deleted: see `signal`. */
 export class Lock implements Fence, AsyncDisposable {
   readonly name: string;
   /** The key of this holder, with the prefix of `client.within`. */
@@ -56,13 +56,26 @@ export class Lock implements Fence, AsyncDisposable {
    */
   readonly revision: number;
   readonly #session: Session;
+  readonly #lost = new AbortController();
+  /** Ends the watch of the key. */
+  readonly #ended = new AbortController();
 
   /** @internal */
-  constructor(client: ClientCalls, name: string, place: Place, session: Session) {
+  constructor(client: ClientCalls, name: string, { place, session, revision }: Turn) {
     this.name = name;
     this.key = client.keyInStore(place.key);
     this.revision = place.revision;
     this.#session = session;
+    const onLeaseLost = (): void => this.#lose(session.signal.reason);
+    if (session.signal.aborted) onLeaseLost();
+    session.signal.addEventListener('abort', onLeaseLost, { once: true });
+    guardKey(client, place, revision, this.#ended.signal).catch((error: unknown) => {
+      // The locks of a closed client last until their TTL has passed.
+      const isClientClosed = error instanceof ClientError && error.status === Status.canceled;
+      if (this.#ended.signal.aborted || isClientClosed) return;
+      this.#lose(error);
+      void session.close();
+    });
   }
 
   /** The id of the lock's lease. Keys that are put with it are deleted when the lock ends. */
@@ -72,12 +85,12 @@ export class Lock implements Fence, AsyncDisposable {
 
   /** Aborted when the lock is lost. The reason is a LeaseLostError or a ClientError. `release` does not abort it. */
   get signal(): AbortSignal {
-    return this.#session.signal;
+    return this.#lost.signal;
   }
 
-  /** Whether the lock is certainly held at this moment, by the clock of this process. */
+  /** Whether the lock is held at this moment: its lease lives by this process's clock, and no deletion was reported. */
   get isHeld(): boolean {
-    return this.#session.isAlive;
+    return this.#session.isAlive && !this.#ended.signal.aborted;
   }
 
   /**
@@ -85,11 +98,17 @@ export class Lock implements Fence, AsyncDisposable {
    * not reject, and may be called again.
    */
   release(): Promise<void> {
+    this.#ended.abort();
     return this.#session.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
+  }
+
+  #lose(reason: unknown): void {
+    this.#ended.abort();
+    this.#lost.abort(reason);
   }
 
   static {
@@ -100,6 +119,8 @@ export class Lock implements Fence, AsyncDisposable {
 export interface Turn {
   readonly place: Place;
   readonly session: Session;
+  /** A revision at which the key was the first in the queue. */
+  readonly revision: number;
 }
 
 /**
@@ -139,7 +160,7 @@ async function standInLine(
     const place = await enterLine(client, `${own}/${session.lease.toString(16)}`, value, session.lease, signal);
     for (;;) {
       const before = await whoIsBefore(client, place, others, signal);
-      if (before === undefined) return { place, session };
+      if (before.key === undefined) return { place, session, revision: before.revision };
       if (patience.isNone) throw patience.tooLate();
       await untilChanged(client, before.key, { startRevision: before.revision + 1, filters: ['noPut'], signal });
     }
@@ -158,6 +179,5 @@ export async function acquire(client: ClientCalls, name: string, kind: LockKind,
   checkName(name);
   const own = kind === 'exclusive' ? name : `${name}/${kind}`;
   const others = kind === 'read' ? `${name}/write/` : `${name}/`;
-  const { place, session } = await takeTurn(client, { name, own, others, value: '' }, options);
-  return new Lock(client, name, place, session);
+  return new Lock(client, name, await takeTurn(client, { name, own, others, value: '' }, options));
 }

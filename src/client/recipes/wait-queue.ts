@@ -9,14 +9,15 @@
  * A key is deleted with its owner's lease. So a process that has died holds up the others for at most its TTL.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
+import { isTransient } from '../../failover/index.ts';
 import type { ClientCalls } from '../calls.ts';
 import { ClientError, CompactedError } from '../error.ts';
 import type { BytesInput } from '../kv/key-input.ts';
 import { get, type OperationResult, put } from '../kv/kv.ts';
 import { LeaseLostError } from '../lease/lease.ts';
 import type { KeyValue } from '../message.ts';
-import { isReasonToLeave, retryWaitMs } from '../transport/retry.ts';
+import { backoffMs } from '../transport/backoff.ts';
+import { sleep } from '../transport/deadline.ts';
 import type { WatchOptions } from '../watch/watch-stream.ts';
 
 export interface Place {
@@ -51,7 +52,7 @@ export async function enterLine(
 }
 
 /**
- * Finds the last key under `prefix` that was created before this one. Rejects with a LeaseLostError if this one is
+ * Finds the last key under `prefix` that was created before this one, if any, and the revision of the read. Rejects with a LeaseLostError if this one is
  * gone.
  */
 export async function whoIsBefore(
@@ -59,7 +60,7 @@ export async function whoIsBefore(
   { key, lease, revision }: Place,
   prefix: string,
   signal: AbortSignal,
-): Promise<{ readonly key: Uint8Array; readonly revision: number } | undefined> {
+): Promise<{ readonly key: Uint8Array | undefined; readonly revision: number }> {
   const before = { prefix: true, maxCreateRevision: revision - 1, keysOnly: true, limit: 1 } as const;
   const answer = await persistently(signal, () =>
     client.txn(
@@ -70,10 +71,38 @@ export async function whoIsBefore(
   const [own] = keysOf(answer.results[0]);
   if (own?.createRevision !== revision) throw new LeaseLostError(lease, `${key} is gone`);
   const [last] = keysOf(answer.results[1]);
-  return last === undefined ? undefined : { key: last.key, revision: answer.revision };
+  return { key: last?.key, revision: answer.revision };
 }
 
-/** Resolves to true with the first event of a watch, and to false if events may be missing. */
+/**
+ * Rejects with a LeaseLostError when the key is deleted, with a ClientError if it cannot be read, or with the reason of
+ * `signal`. `revision` is one at which the key existed.
+ */
+export async function guardKey(
+  client: ClientCalls,
+  place: Place,
+  revision: number,
+  signal: AbortSignal,
+): Promise<never> {
+  const { key, lease } = place;
+  let startRevision = revision + 1;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      if (await untilChanged(client, key, { startRevision, filters: ['noPut'], signal })) break;
+    } catch (error) {
+      // The read below finds out whether the key is still there, and whether it may be read.
+      if (signal.aborted) throw error;
+      await sleep(backoffMs(attempt), signal);
+    }
+    const found = await persistently(signal, () => client.get(key, { keysOnly: true, signal }));
+    if (found.kvs[0]?.createRevision !== place.revision) break;
+    startRevision = found.revision + 1;
+  }
+  throw new LeaseLostError(lease, `${key} is gone`);
+}
+
+/** Resolves to true with the first event of a watch, and to false after a compaction or the loss of the stream. Then
+ * the caller reads again. */
 export async function untilChanged(client: ClientCalls, key: BytesInput, options: WatchOptions): Promise<boolean> {
   try {
     for await (const _event of client.watchPromptly(key, options)) return true;
@@ -89,8 +118,8 @@ export async function persistently<T>(signal: AbortSignal | undefined, call: () 
     try {
       return await call();
     } catch (error) {
-      if (!(error instanceof ClientError) || !isReasonToLeave(error)) throw error;
-      await sleep(retryWaitMs(attempt));
+      if (!(error instanceof ClientError) || !isTransient(error)) throw error;
+      await sleep(backoffMs(attempt), signal);
       signal?.throwIfAborted();
     }
   }

@@ -1,10 +1,9 @@
-/**
- * The token of a client with a user. The client gets it with its name and password before the first call, and uses it
- * for all calls. If a server rejects a call because of its token, the client gets another one and repeats the call.
- * That is safe for writes too, because a rejected call had no effect.
- */
+/** The token of a client with a user. The client logs in before its first call, and again when a token is rejected. */
 
-import { ClientError } from '../error.ts';
+import type { Bytes } from '../../base/index.ts';
+import { REAL_CLOCK } from '../../clock/index.ts';
+import { TokenCache } from '../../failover/index.ts';
+import { etcdserverpb } from '../../gen/etcd.js';
 
 /** A user's name and password. */
 export interface Credentials {
@@ -12,50 +11,45 @@ export interface Credentials {
   readonly password: string;
 }
 
-/** In place of a token while auth is off. */
-export const NO_TOKEN = '';
+/** A program may wait for its user to be added, so it must not wait long for the next login. */
+const LOGIN_BACKOFF_MS_MAX = 2000;
 
-const STALE: ReadonlySet<string> = new Set(['invalidAuthToken', 'oldAuthRevision', 'userEmpty']);
+export class Authenticator {
+  readonly #credentials: Credentials;
+  readonly #call: (method: string, request: Bytes) => Promise<Bytes>;
+  readonly #cache: TokenCache;
 
-/** Whether a call was rejected because of its token. */
-export function isStaleToken(error: unknown): boolean {
-  return error instanceof ClientError && STALE.has(error.code);
-}
-
-export class SignIn {
-  readonly #authenticate: () => Promise<string>;
-  #token: Promise<string> | undefined;
-  #known: string | undefined;
-
-  constructor(authenticate: () => Promise<string>) {
-    this.#authenticate = authenticate;
+  /** `call` makes a call without a token. */
+  constructor(credentials: Credentials, call: (method: string, request: Bytes) => Promise<Bytes>) {
+    this.#credentials = credentials;
+    this.#call = call;
+    const password = (): string => credentials.password;
+    this.#cache = new TokenCache({ clock: REAL_CLOCK, password, backoffMsMax: LOGIN_BACKOFF_MS_MAX });
   }
 
   /** The token, if there is no need to wait for one. */
-  get known(): string | undefined {
-    return this.#known;
+  get cached(): string | undefined {
+    return this.#cache.token;
   }
 
-  /** Rejects with the error of the login. The next call logs in again. */
+  /** Rejects with the error of the login. */
   token(): Promise<string> {
-    this.#token ??= this.#ask().then((token) => (this.#known = token));
-    return this.#token;
+    return new Promise((resolve, reject) => {
+      this.#cache.get(
+        (password, done) => void this.#login(password).then(done, done),
+        (result) => (typeof result === 'string' ? resolve(result) : reject(result)),
+      );
+    });
   }
 
-  /** Forgets a token that was rejected. A newer one stays. */
-  refused(token: string): void {
-    if (token !== this.#known) return;
-    this.#known = undefined;
-    this.#token = undefined;
+  /** Forgets a token that a server has rejected. A newer one stays. */
+  invalidate(token: string | undefined): void {
+    this.#cache.invalidate(token);
   }
 
-  async #ask(): Promise<string> {
-    try {
-      return await this.#authenticate();
-    } catch (error) {
-      if (error instanceof ClientError && error.code === 'authNotEnabled') return NO_TOKEN;
-      this.#token = undefined;
-      throw error;
-    }
+  async #login(password: string): Promise<string> {
+    const request = etcdserverpb.AuthenticateRequest.encode({ name: this.#credentials.name, password }).finish();
+    const response = await this.#call('/etcdserverpb.Auth/Authenticate', request);
+    return etcdserverpb.AuthenticateResponse.decode(response).token;
   }
 }

@@ -1,4 +1,4 @@
-/** Calls and streams of bytes to one endpoint, by grpc-js. Nothing is repeated here. */
+/** Calls and streams of bytes to one endpoint, by grpc-js. They are reported to the route; nothing is retried here. */
 
 import {
   type ClientDuplexStream,
@@ -11,9 +11,9 @@ import {
 } from '@grpc/grpc-js';
 import { type Bytes, EMPTY_BYTES, present, Status, TIMER_MS_MAX } from '../../base/index.ts';
 import { REAL_CLOCK } from '../../clock/index.ts';
-import { ClientError, closedError } from '../error.ts';
+import { HEALTH_METHOD, type ProbeDone, type Route } from '../../failover/index.ts';
+import { ClientError } from '../error.ts';
 import { type ClientTls, grpcClientOf } from './endpoint.ts';
-import { HealthProbe, SILENCE_MS } from './health-probe.ts';
 
 /** The end of a stream. */
 export interface StreamStatus {
@@ -42,7 +42,7 @@ export interface RawStream {
   cancel(): void;
   /** Stops the delivery of messages. When the buffers on the way are full, flow control stops the server as well. */
   pause(): void;
-  /** Goes on with the delivery of messages after `pause`. */
+  /** Resumes the delivery of messages after `pause`. */
   resume(): void;
 }
 
@@ -52,25 +52,23 @@ export interface UnaryOptions {
   readonly signal: AbortSignal | undefined;
   /** A time by REAL_CLOCK, which the host's clock does not move. */
   readonly deadline: number;
-  /** Whether to fail if the member hangs, because there is another one. */
-  readonly leaveWhenHung: boolean;
+  /** Whether there is another endpoint to try if connecting takes long. */
+  readonly hasAlternative: boolean;
 }
 
 /** @internal */
-export interface ConversationOptions extends Pick<UnaryOptions, 'leaveWhenHung'> {
+export interface StreamOptions {
   readonly metadata: Readonly<Record<string, string>>;
   readonly interceptors: Interceptor[];
+  /** Whether its owner opens it again when it is lost. Then it ends as soon as its route is dropped. */
+  readonly isMovable: boolean;
 }
 
-const HEALTH_ANSWER_MS = 2000;
-/** If the process learns so late of a deadline, it was paused itself, and the answer may be waiting. */
-const HELD_UP_MS = 500;
 const CONNECT_MS = 2000;
-const HEALTH = '/grpc.health.v1.Health/Check';
 
 const { READY, TRANSIENT_FAILURE } = connectivityState;
 
-/** The library wants a time by the host's clock. */
+/** grpc-js takes deadlines by the host's clock. */
 const hostTime = (time: number): number => Date.now() + time - REAL_CLOCK.now();
 
 const asIs = (bytes: Bytes): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -78,41 +76,40 @@ const asBytes = (buffer: Buffer): Bytes => buffer;
 
 /** @internal */
 export class Connection {
-  readonly endpoint: string;
+  readonly #route: Route<Connection>;
   readonly #client: GrpcClient;
-  readonly #healthProbe: HealthProbe;
   #isClosed = false;
 
-  constructor(endpoint: string, tls: ClientTls | undefined) {
-    this.endpoint = endpoint;
-    this.#client = grpcClientOf(endpoint, tls);
-    this.#healthProbe = new HealthProbe(REAL_CLOCK, () => this.#answers());
+  constructor(route: Route<Connection>, tls: ClientTls | undefined) {
+    this.#route = route;
+    this.#client = grpcClientOf(route.endpoint, tls);
   }
 
-  /** Makes a call of one request and one answer. Rejects with a ClientError or the signal's reason. */
+  /** Makes a unary call. Rejects with a ClientError or the signal's reason. */
   async unary(method: string, request: Bytes, options: UnaryOptions): Promise<Bytes> {
     if (this.#client.getChannel().getConnectivityState(false) !== READY) await this.#connect(options);
-    const { signal, leaveWhenHung } = options;
+    const { signal, token, deadline } = options;
     signal?.throwIfAborted();
+    if (!this.#route.isActive) throw this.#notConnected();
     return await new Promise((resolve, reject) => {
-      const cancel = this.#call(method, request, options, (error, response) => {
-        stopWaiting?.();
+      const cancel = this.#call(method, request, token ? { token } : {}, hostTime(deadline), (error, response) => {
+        untrack();
         signal?.removeEventListener('abort', cancel);
         if (error === undefined) resolve(response);
         else reject(signal?.aborted ? reasonOf(signal) : error);
       });
-      const giveUp = (): void => {
-        reject(new ClientError(Status.unavailable, this.#hangs));
+      const abort = (reason: string): void => {
+        reject(new ClientError(Status.unavailable, `The connection was given up: ${reason}`));
         cancel();
       };
-      const stopWaiting = leaveWhenHung ? this.#healthProbe.wait(giveUp) : undefined;
+      const untrack = this.#route.track({ isMovable: false, abort });
       signal?.addEventListener('abort', cancel, { once: true });
     });
   }
 
   /** Opens a stream. */
-  duplex(method: string, listeners: StreamListeners, options: ConversationOptions): RawStream {
-    const { metadata, interceptors, leaveWhenHung } = options;
+  duplex(method: string, listeners: StreamListeners, options: StreamOptions): RawStream {
+    const { metadata, interceptors, isMovable } = options;
     const call: ClientDuplexStream<Bytes, Bytes> = this.#client.makeBidiStreamRequest(
       method,
       asIs,
@@ -124,16 +121,16 @@ export class Connection {
     const end = (status: StreamStatus): void => {
       if (ended) return;
       ended = true;
-      stopWaiting?.();
+      untrack();
       listeners.onEnd(status);
     };
-    const giveUp = (): void => {
+    const abort = (reason: string): void => {
       call.cancel();
-      end({ code: Status.unavailable, message: this.#hangs });
+      end({ code: Status.unavailable, message: `The connection was given up: ${reason}` });
     };
-    const stopWaiting = leaveWhenHung ? this.#healthProbe.wait(giveUp) : undefined;
+    const untrack = this.#route.track({ isMovable, abort });
     call.on('data', (message: Bytes) => {
-      this.#healthProbe.heard();
+      this.#route.received();
       if (!ended) listeners.onMessage(message);
     });
     // The 'status' has the error as well. Without a listener the 'error' would be thrown.
@@ -147,7 +144,7 @@ export class Connection {
       else end(status);
     });
     return {
-      endpoint: this.endpoint,
+      endpoint: this.#route.endpoint,
       send: (message) => {
         if (!ended) call.write(message);
       },
@@ -161,41 +158,34 @@ export class Connection {
     };
   }
 
-  /** Closes the connection. Calls that were sent may still be answered. */
+  /** Sends a health check. Returns a function that cancels it. */
+  probe(done: ProbeDone): () => void {
+    return this.#call(HEALTH_METHOD, EMPTY_BYTES, { hasleader: 'true' }, Infinity, done);
+  }
+
+  /** Closes the connection. Calls that were sent may still get their responses. */
   close(): void {
     this.#isClosed = true;
-    this.#healthProbe.close();
     this.#client.close();
-    // grpc-js resolves an IP address at the end of the turn, and then connects even if it is closed.
+    // grpc-js resolves an IP address at the end of the event-loop iteration, and then connects even if it is closed.
     setImmediate(() => this.#client.close());
   }
 
-  get #hangs(): string {
-    return `${this.endpoint} hangs: it has answered nothing for ${SILENCE_MS + HEALTH_ANSWER_MS} ms`;
-  }
-
-  /** Returns a function that cancels the call. */
+  /** `deadline` is by the host's clock. Returns a function that cancels the call. */
   #call(
     method: string,
     request: Bytes,
-    { token, deadline }: Pick<UnaryOptions, 'token' | 'deadline'>,
+    metadata: Readonly<Record<string, string>>,
+    deadline: number,
     done: (error: ClientError | undefined, response: Bytes) => void,
   ): () => void {
-    const metadata = metadataOf(token ? { token } : {});
-    const answered = (error: ServiceError | null, response: Bytes | undefined): void => {
-      if (error === null) this.#healthProbe.heard();
-      if (error === null) done(undefined, present(response, 'the answer of a call that succeeded'));
-      else done(new ClientError(statusOf(error.code), error.details), EMPTY_BYTES);
+    const onResponse = (error: ServiceError | null, response: Bytes | undefined): void => {
+      if (error !== null) return done(new ClientError(statusOf(error.code), error.details), EMPTY_BYTES);
+      this.#route.received();
+      return done(undefined, present(response, 'the response of a call that succeeded'));
     };
-    const call = this.#client.makeUnaryRequest(
-      method,
-      asIs,
-      asBytes,
-      request,
-      metadata,
-      { deadline: hostTime(deadline) },
-      answered,
-    );
+    const headers = metadataOf(metadata);
+    const call = this.#client.makeUnaryRequest(method, asIs, asBytes, request, headers, { deadline }, onResponse);
     return () => call.cancel();
   }
 
@@ -203,43 +193,31 @@ export class Connection {
    * Resolves when there is a connection, or when connecting has failed: the call then fails with the reason. Rejects if
    * neither happens in time. Otherwise a host that drops packets would use up the whole deadline.
    */
-  #connect({ deadline, signal, leaveWhenHung }: UnaryOptions): Promise<void> {
+  #connect({ deadline, signal, hasAlternative }: UnaryOptions): Promise<void> {
     const channel = this.#client.getChannel();
-    const until = Math.min(hostTime(deadline), Date.now() + (leaveWhenHung ? CONNECT_MS : TIMER_MS_MAX));
+    const until = Math.min(hostTime(deadline), Date.now() + (hasAlternative ? CONNECT_MS : TIMER_MS_MAX));
     return new Promise((resolve, reject) => {
-      const stop = (): void => resolve();
-      signal?.addEventListener('abort', stop, { once: true });
       const settle = (error?: Error): void => {
+        untrack();
         signal?.removeEventListener('abort', stop);
         if (error === undefined) resolve();
         else reject(error);
       };
-      const look = (late?: Error): void => {
-        if (this.#isClosed) {
-          settle(closedError());
-          return;
-        }
-        if (late !== undefined) {
-          settle(new ClientError(Status.unavailable, `No connection established with ${this.endpoint} in time`));
-          return;
-        }
+      const stop = (): void => settle();
+      signal?.addEventListener('abort', stop, { once: true });
+      const untrack = this.#route.track({ isMovable: true, abort: stop });
+      const check = (timeout?: Error): void => {
+        if (this.#isClosed || timeout !== undefined) return settle(this.#notConnected());
         const state = channel.getConnectivityState(true);
-        if (state === READY || state === TRANSIENT_FAILURE) settle();
-        else channel.watchConnectivityState(state, until, look);
+        if (state === READY || state === TRANSIENT_FAILURE) return settle();
+        return channel.watchConnectivityState(state, until, check);
       };
-      look();
+      check();
     });
   }
 
-  /** Whether the member answers at all. A rejection is an answer, too. */
-  #answers(): Promise<boolean> {
-    const deadline = REAL_CLOCK.now() + HEALTH_ANSWER_MS;
-    return new Promise((resolve) => {
-      this.#call(HEALTH, EMPTY_BYTES, { token: undefined, deadline }, (error) => {
-        const isHeldUp = REAL_CLOCK.now() > deadline + HELD_UP_MS;
-        resolve(error?.status !== Status.deadlineExceeded || isHeldUp);
-      });
-    });
+  #notConnected(): ClientError {
+    return new ClientError(Status.unavailable, `No connection established with ${this.#route.endpoint} in time`);
   }
 }
 

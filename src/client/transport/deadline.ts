@@ -63,7 +63,7 @@ export class Deadline {
   }
 }
 
-/** Settles like `work`, or rejects with the signal's reason before. The work goes on. */
+/** Settles like `work`, or rejects with the signal's reason before. The work continues. */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (!signal) return work;
   return new Promise((resolve, reject) => {
@@ -71,5 +71,18 @@ export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefin
     if (signal.aborted) abort();
     signal.addEventListener('abort', abort, { once: true });
     work.finally(() => signal.removeEventListener('abort', abort)).then(resolve, reject);
+  });
+}
+
+/** Resolves after `delayMs`, or as soon as the signal is aborted. */
+export function sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const wake = (): void => {
+      timer.cancel();
+      signal?.removeEventListener('abort', wake);
+      resolve();
+    };
+    const timer = REAL_CLOCK.after(signal?.aborted ? 0 : delayMs, wake);
+    signal?.addEventListener('abort', wake);
   });
 }

@@ -9,12 +9,14 @@
  *     unix:/run/db.sock    as it stands; so are all other schemes that gRPC resolves
  */
 
+import { BlockList, isIP } from 'node:net';
 import { type ChannelOptions, credentials, Client as GrpcClient } from '@grpc/grpc-js';
 import { textOf } from '../kv/key-input.ts';
+import { credentialsForAddress } from './ip-credentials.ts';
 
 /** Certificates and options of TLS. Certificates and keys are PEM text. */
 export interface ClientTls {
-  /** The authorities whose certificates are accepted. Default: those of Node.js. */
+  /** The CA bundle that verifies the servers. Default: those of Node.js. */
   readonly ca?: string | undefined;
   /** The certificate of this client; `key` belongs to it. */
   readonly cert?: string | undefined;
@@ -38,7 +40,7 @@ const HTTP = /^(?:(?<scheme>https?):\/\/)?(?<host>\[[0-9a-f:.%]+\]|[^[\]:/\s]+)(
 const BARE_IPV6 = /^[0-9a-f]*:[0-9a-f.]*:[0-9a-f:.]*$/i;
 
 const CHANNEL_OPTIONS: ChannelOptions = {
-  // Answers are as large as what was asked for; the server has its own limits for requests.
+  // Responses are as large as what was requested; the server has its own limits for requests.
   'grpc.max_receive_message_length': -1,
   'grpc.max_send_message_length': -1,
   // grpc-js would keep the messages of long streams to send them again.
@@ -49,10 +51,18 @@ const CHANNEL_OPTIONS: ChannelOptions = {
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.min_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 1_000,
+  // No lookup of a TXT record for each connection.
+  'grpc.service_config_disable_resolution': 1,
   // Each transport has connections of its own.
   'grpc.use_local_subchannel_pool': 1,
   'grpc-node.flow_control_window': 1024 * 1024,
 };
+
+/** Addresses that mean this host. A proxy would take them for its own. */
+const LOCAL = new BlockList();
+LOCAL.addSubnet('127.0.0.0', 8);
+LOCAL.addAddress('0.0.0.0');
+LOCAL.addRange('::', '::1', 'ipv6');
 
 /** Returns the single endpoints. Throws a TypeError that says what is wanted. */
 export function endpointsOf(endpoints: readonly string[]): string[] {
@@ -96,13 +106,32 @@ export function addressOf(endpoint: string): Address {
  */
 export function grpcClientOf(endpoint: string, tls: ClientTls | undefined): GrpcClient {
   const { target, scheme } = addressOf(endpoint);
+  const host = hostOf(target);
+  const options = isLocal(host) ? { ...CHANNEL_OPTIONS, 'grpc.enable_http_proxy': 0 } : CHANNEL_OPTIONS;
   const isSecure = scheme === 'https' || (tls !== undefined && scheme !== 'http');
-  if (!isSecure) return new GrpcClient(target, credentials.createInsecure(), CHANNEL_OPTIONS);
+  if (!isSecure) return new GrpcClient(target, credentials.createInsecure(), options);
   const { ca, cert, key, serverName, verifies = true } = tls ?? {};
   checkPem({ ...(verifies ? { ca } : {}), cert, key });
-  const secured = credentials.createSsl(bufferOf(ca), bufferOf(key), bufferOf(cert), { rejectUnauthorized: verifies });
+  const pem = [bufferOf(ca), bufferOf(key), bufferOf(cert)] as const;
+  const expected = serverName || host;
+  if (isIP(expected) !== 0) return new GrpcClient(target, credentialsForAddress(expected, pem, verifies), options);
   const name = serverName === undefined ? {} : { 'grpc.ssl_target_name_override': serverName };
-  return new GrpcClient(target, secured, { ...CHANNEL_OPTIONS, ...name });
+  return new GrpcClient(target, credentials.createSsl(...pem, { rejectUnauthorized: verifies }), {
+    ...options,
+    ...name,
+  });
+}
+
+/** The host name or IP address of a target; the first one of a list. */
+function hostOf(target: string): string {
+  const [first = ''] = target.replace(/^(?:dns|ipv4|ipv6):(?:\/\/[^/]*\/)?/, '').split(',');
+  if (isIP(first) !== 0) return first;
+  return first.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
+}
+
+function isLocal(host: string): boolean {
+  const version = isIP(host);
+  return version === 0 ? /(?:^|\.)localhost\.?$/i.test(host) : LOCAL.check(host, version === 4 ? 'ipv4' : 'ipv6');
 }
 
 /** Throws a TypeError for a path, which OpenSSL would ignore, or call a lack of a start line. */

@@ -1,22 +1,37 @@
 /**
- * Calls and streams of bytes to one of several endpoints. All go to the same endpoint until it fails, then to the next
- * one. retry.ts decides which calls are repeated there. If there are several endpoints, one attempt at a read takes at
- * most half of the remaining time.
+ * Calls and streams of bytes to one of several endpoints. src/failover chooses the endpoint and decides which calls are
+ * retried. If there are several endpoints, one attempt at a read takes at most half of the remaining time.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { InterceptingCall, type Interceptor, status } from '@grpc/grpc-js';
-import { type Bytes, present } from '../../base/index.ts';
+import { type Bytes, Status } from '../../base/index.ts';
 import { REAL_CLOCK } from '../../clock/index.ts';
-import { etcdserverpb } from '../../gen/etcd.js';
+import {
+  Balancer,
+  isLearnerRejection,
+  isMemberRejection,
+  isStaleTokenMessage,
+  isTransient,
+  isUnusable,
+  mayRetry,
+  NO_TOKEN,
+  type Retry,
+  type Route,
+} from '../../failover/index.ts';
 import { ClientError, closedError } from '../error.ts';
 import { numberOfInput } from '../kv/key-input.ts';
 import { checkNames, checkSignal, type Names } from '../options.ts';
-import { type Credentials, isStaleToken, NO_TOKEN, SignIn } from './authenticator.ts';
-import { Connection, type RawStream, type StreamListeners, type UnaryOptions } from './connection.ts';
-import { Deadline, unlessAborted } from './deadline.ts';
+import { Authenticator, type Credentials } from './authenticator.ts';
+import { backoffMs } from './backoff.ts';
+import {
+  Connection,
+  type RawStream,
+  type StreamListeners,
+  type StreamStatus,
+  type UnaryOptions,
+} from './connection.ts';
+import { Deadline, sleep, unlessAborted } from './deadline.ts';
 import { type ClientTls, endpointsOf } from './endpoint.ts';
-import { isMemberRejection, isReasonToLeave, mayRetry, type Retry, retryWaitMs } from './retry.ts';
 
 /** Options of all calls. */
 export interface CallOptions {
@@ -34,7 +49,7 @@ export const CALL: Names<CallOptions> = { signal: true, deadlineMs: true, token:
 export interface TransportOptions {
   /**
    * Addresses of members, written as for etcdctl: 'host:port' or 'host' (port 2379), also with 'http://' or 'https://'.
-   * The first one that answers is used until it fails.
+   * The first one that responds is used until it fails.
    */
   readonly endpoints: readonly string[];
   /** The user that the client logs in as. Needed if auth is on. */
@@ -53,6 +68,8 @@ const CONNECT: Names<TransportOptions> = { endpoints: true, credentials: true, t
 export interface DuplexOptions extends Pick<CallOptions, 'token'> {
   /** The server is to end the stream if it loses the leader. Otherwise the stream would stay open without messages. */
   readonly requireLeader?: boolean;
+  /** The caller opens the stream again when it ends as unavailable. So it need not stay at a bad endpoint. */
+  readonly isMovable?: boolean;
 }
 
 const DEADLINE_MS_DEFAULT = 10_000;
@@ -60,10 +77,10 @@ const DEADLINE_MS_DEFAULT = 10_000;
 export class Transport {
   readonly endpoints: readonly string[];
   readonly #deadlineMs: number;
-  readonly #tls: ClientTls | undefined;
-  readonly #connections = new Map<string, Connection>();
-  readonly #signIn: SignIn | undefined;
-  #current = 0;
+  readonly #balancer: Balancer<Connection>;
+  readonly #authenticator: Authenticator | undefined;
+  /** The endpoints whose last stream was rejected by a learner. */
+  readonly #learners = new Set<string>();
   #closed = false;
 
   /** Throws a TypeError for a wrong endpoint. */
@@ -71,27 +88,40 @@ export class Transport {
     if (options instanceof Promise) throw new TypeError('connect takes a server, not a promise of one: await it first');
     checkNames('connect', options, CONNECT, false);
     this.endpoints = endpointsOf(options.endpoints);
-    this.#tls = options.tls;
     this.#deadlineMs = options.deadlineMs ?? DEADLINE_MS_DEFAULT;
-    const { credentials: who } = options;
-    if (who !== undefined) this.#signIn = new SignIn(() => this.#authenticate(who));
+    const { credentials, tls } = options;
+    this.#balancer = new Balancer({
+      endpoints: this.endpoints,
+      clock: REAL_CLOCK,
+      open: (route) => new Connection(route, tls),
+      // With one endpoint there is nowhere else to go, so idle watches need not cost health checks.
+      probesWhenSilent: this.endpoints.length > 1,
+    });
+    if (credentials === undefined) return;
+    this.#authenticator = new Authenticator(credentials, (method, request) =>
+      this.unary(method, request, 'safe', { token: NO_TOKEN }),
+    );
   }
 
-  /** Makes a call of one request and one answer. Rejects with a ClientError or the signal's reason. */
+  /**
+   * Makes a unary call. Rejects with a ClientError or the signal's reason. If the token is rejected, the call is made
+   * again with a new one. That is safe for writes too, because a rejected call had no effect.
+   */
   async unary(method: string, request: Bytes, retry: Retry, options: CallOptions = {}): Promise<Bytes> {
     const { signal } = options;
     checkSignal(signal);
     const deadline = this.deadlineOf(options);
-    const tried = (token?: string): Promise<Bytes> => this.#tried(method, request, retry, { signal, deadline, token });
-    const signIn = this.#signIn;
-    if (signIn === undefined || options.token !== undefined) return await tried(options.token);
-    const token = signIn.known ?? (await tokenInTime(signIn, options, deadline));
+    const call = (token?: string): Promise<Bytes> =>
+      this.#withRetries(method, request, retry, { signal, deadline, token });
+    const authenticator = this.#authenticator;
+    if (authenticator === undefined || options.token !== undefined) return await call(options.token);
+    const token = authenticator.cached ?? (await tokenInTime(authenticator, options, deadline));
     try {
-      return await tried(token);
+      return await call(token);
     } catch (error) {
-      if (!isStaleToken(error)) throw error;
-      signIn.refused(token);
-      return await tried(await tokenInTime(signIn, options, deadline));
+      if (!(error instanceof ClientError && isStaleTokenMessage(error.message))) throw error;
+      authenticator.invalidate(token);
+      return await call(await tokenInTime(authenticator, options, deadline));
     }
   }
 
@@ -100,117 +130,117 @@ export class Transport {
     return REAL_CLOCK.now() + numberOfInput(deadlineMs ?? this.#deadlineMs, 'deadlineMs');
   }
 
-  async #authenticate(who: Credentials): Promise<string> {
-    const request = etcdserverpb.AuthenticateRequest.encode(who).finish();
-    const answer = await this.unary('/etcdserverpb.Auth/Authenticate', request, 'safe', { token: NO_TOKEN });
-    return etcdserverpb.AuthenticateResponse.decode(answer).token;
-  }
-
-  async #tried(
+  async #withRetries(
     method: string,
     request: Bytes,
     retry: Retry,
-    options: Omit<UnaryOptions, 'leaveWhenHung'>,
+    options: Omit<UnaryOptions, 'hasAlternative'>,
   ): Promise<Bytes> {
     const { signal, token, deadline } = options;
-    const hasOthers = this.endpoints.length > 1;
+    const hasAlternative = this.endpoints.length > 1;
     let rejections = 0;
     let earlier: ClientError | undefined;
     for (let attempt = 1; ; attempt++) {
       signal?.throwIfAborted();
-      const connection = this.#connection();
-      const attemptDeadline = hasOthers && retry === 'safe' ? (REAL_CLOCK.now() + deadline) / 2 : deadline;
+      const route = this.#route();
+      const attemptDeadline = hasAlternative && retry === 'safe' ? (REAL_CLOCK.now() + deadline) / 2 : deadline;
       try {
-        const unaryOptions = { token, signal, deadline: attemptDeadline, leaveWhenHung: hasOthers };
-        return await connection.unary(method, request, unaryOptions);
+        const unaryOptions = { token, signal, deadline: attemptDeadline, hasAlternative };
+        return await route.connection.unary(method, request, unaryOptions);
       } catch (error) {
-        if (!(error instanceof ClientError) || this.#closed) throw error;
-        if (isReasonToLeave(error)) this.failed(connection.endpoint);
+        if (!(error instanceof ClientError)) throw error;
+        if (this.#closed) throw error.unsent ? closedError() : error;
+        route.failed(error);
         if (isMemberRejection(error)) rejections++;
-        const waitMs = retryWaitMs(attempt);
+        const waitMs = backoffMs(attempt);
         if (rejections >= this.endpoints.length || !mayRetry(error, retry)) throw error;
         // An attempt that was cut short before it was sent does not know what is wrong. The one before it does.
         if (REAL_CLOCK.now() + waitMs >= deadline) throw error.unsent ? (earlier ?? error) : error;
         earlier = error;
-        // An abort ends the wait, and the next round throws its reason.
-        await sleep(waitMs, undefined, signal === undefined ? {} : { signal }).catch(() => {});
+        await sleep(waitMs, signal);
       }
     }
   }
 
   /** Opens a stream to the current endpoint. It is not opened again when it is lost. */
   duplex(method: string, listeners: StreamListeners, options: DuplexOptions = {}): RawStream {
-    const { token, requireLeader } = options;
-    const signIn = token === undefined ? this.#signIn : undefined;
+    const { token, requireLeader, isMovable = false } = options;
+    const authenticator = token === undefined ? this.#authenticator : undefined;
     const metadata = { ...(token ? { token } : {}), ...(requireLeader ? { hasleader: 'true' } : {}) };
-    const interceptors = signIn === undefined ? [] : [withToken(signIn)];
-    const leaveWhenHung = this.endpoints.length > 1;
-    return this.#connection().duplex(method, listeners, { metadata, interceptors, leaveWhenHung });
+    const interceptors = authenticator === undefined ? [] : [withToken(authenticator)];
+    const route = this.#route();
+    const onEnd = (end: StreamStatus): void => {
+      const mayPass = this.#streamEnded(route, end);
+      listeners.onEnd(isMovable && mayPass ? { code: Status.unavailable, message: end.message } : end);
+    };
+    const onMessage = (message: Bytes): void => listeners.onMessage(message);
+    return route.connection.duplex(method, { onMessage, onEnd }, { metadata, interceptors, isMovable });
   }
 
   /** Whether the client logs in as a user. */
-  get signsIn(): boolean {
-    return this.#signIn !== undefined;
+  get hasCredentials(): boolean {
+    return this.#authenticator !== undefined;
   }
 
-  /** Gets another token, after a stream was rejected for its old one. */
-  async renewToken(): Promise<void> {
-    const signIn = this.#signIn;
-    if (signIn !== undefined) signIn.refused(await signIn.token());
+  /** Forgets the token, because a stream was rejected for it. The next call or stream logs in again. */
+  invalidateToken(): void {
+    this.#authenticator?.invalidate(this.#authenticator.cached);
   }
 
-  /** Leaves an endpoint that has not answered: the next calls go to another one. */
+  /** Reports that a stream to this endpoint was lost or is silent. The next calls go to another one. */
   failed(endpoint: string): void {
-    if (this.#endpoint() === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
+    if (this.#balancer.endpoint === endpoint) this.#balancer.opened?.suspect();
   }
 
-  /** Ends all connections. Calls that were sent may still be answered. */
+  /** Ends all connections. Calls that were sent may still get their responses. */
   close(): void {
     this.#closed = true;
-    for (const connection of this.#connections.values()) connection.close();
-    this.#connections.clear();
+    this.#balancer.close();
   }
 
-  #endpoint(): string {
-    return present(this.endpoints[this.#current], 'the current endpoint');
+  /** Leaves an unusable endpoint. Returns true if a learner rejected the stream and another endpoint may accept it. */
+  #streamEnded(route: Route<Connection>, { code, message }: StreamStatus): boolean {
+    const failure = { status: code, message };
+    if (isUnusable(failure)) route.leave(message);
+    if (isLearnerRejection(failure)) this.#learners.add(route.endpoint);
+    else this.#learners.delete(route.endpoint);
+    return isLearnerRejection(failure) && this.endpoints.some((endpoint) => !this.#learners.has(endpoint));
   }
 
-  #connection(): Connection {
+  #route(): Route<Connection> {
     if (this.#closed) throw closedError();
-    const endpoint = this.#endpoint();
-    let connection = this.#connections.get(endpoint);
-    if (connection === undefined) {
-      connection = new Connection(endpoint, this.#tls);
-      this.#connections.set(endpoint, connection);
-    }
-    return connection;
+    return this.#balancer.route();
   }
 }
 
-/** Waits for the login as long as one call may. The login goes on for the others. */
-async function tokenInTime(signIn: SignIn, { signal, deadlineMs }: CallOptions, deadline: number): Promise<string> {
+/** Waits for the login as long as one call may. The login continues for the others. */
+async function tokenInTime(
+  authenticator: Authenticator,
+  { signal, deadlineMs }: CallOptions,
+  deadline: number,
+): Promise<string> {
   signal?.throwIfAborted();
   // The login has the client's deadline itself, and its error says more.
   const timeoutMs = deadlineMs === undefined ? undefined : Math.max(1, Math.ceil(deadline - REAL_CLOCK.now()));
-  const patience = new Deadline('No login', { signal, timeoutMs });
+  const timeout = new Deadline('No login', { signal, timeoutMs });
   try {
-    return await unlessAborted(signIn.token(), patience.signal);
+    return await unlessAborted(authenticator.token(), timeout.signal);
   } finally {
-    patience.end();
+    timeout.end();
   }
 }
 
 /** Starts a stream when there is a token for it. If there is none, the stream ends with the reason. */
-function withToken(signIn: SignIn): Interceptor {
+function withToken(authenticator: Authenticator): Interceptor {
   return (options, nextCall) => {
     const call: InterceptingCall = new InterceptingCall(nextCall(options), {
       start: (metadata, listener, next) => {
-        void setToken(signIn, (token) => metadata.set('token', token)).then((failure) => {
-          // oxlint-disable-next-line promise/no-callback-in-promise -- it is what the library calls the way on
+        void setToken(authenticator, (token) => metadata.set('token', token)).then((failure) => {
+          // oxlint-disable-next-line promise/no-callback-in-promise -- this is grpc-js's continuation, not a callback
           next(metadata, listener);
           if (failure === undefined) return;
-          const isAway = failure instanceof ClientError && isReasonToLeave(failure);
-          call.cancelWithStatus(isAway ? status.UNAVAILABLE : status.UNAUTHENTICATED, failure.message);
+          const mayPass = failure instanceof ClientError && isTransient(failure);
+          call.cancelWithStatus(mayPass ? status.UNAVAILABLE : status.UNAUTHENTICATED, failure.message);
         });
       },
     });
@@ -219,9 +249,9 @@ function withToken(signIn: SignIn): Interceptor {
 }
 
 /** Resolves to the error if there is no token. */
-async function setToken(signIn: SignIn, set: (token: string) => void): Promise<Error | undefined> {
+async function setToken(authenticator: Authenticator, set: (token: string) => void): Promise<Error | undefined> {
   try {
-    const token = await signIn.token();
+    const token = await authenticator.token();
     if (token !== NO_TOKEN) set(token);
     return undefined;
   } catch (error) {

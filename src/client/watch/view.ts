@@ -5,24 +5,27 @@
  *     config.get('config/site')                        at once, without asking a server
  *     config.on('change', ({ key, value }) => …)
  *
- * The view reads the range at one revision and watches it from the next one on. After a lost connection the watch goes
- * on from there. If the revisions that it needs are compacted by then, the view reads the range again, and reports the
- * differences as changes. Each second it asks the server for its revision:
+ * The view reads the range at one revision and watches it from the next one on. After a lost connection it reads the
+ * range at its own revision again, because the store may have been emptied or restored meanwhile. If that revision is
+ * compacted or not reached, it reads the current one. It reports the differences as changes, and resumes the watch.
  *
- *     asked at 12:00:07 ... answered: the view was current at 12:00:07
- *     (no answer for 3 s)             staleSince is 12:00:07
+ * Each second it sends a progress request:
+ *
+ *     sent at 12:00:07 ... response: the view was current at 12:00:07
+ *     (no response for 3 s)           staleSince is 12:00:07
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
-import { type Bytes, type Key, keyOf } from '../../base/index.ts';
+import { type Bytes, crc32c, type Key, keyOf } from '../../base/index.ts';
 import { REAL_CLOCK } from '../../clock/index.ts';
+import { isTransient } from '../../failover/index.ts';
 import type { ClientCalls } from '../calls.ts';
 import { ClientError, CompactedError } from '../error.ts';
 import { type BytesInput, bytesOfInput, textOf } from '../kv/key-input.ts';
 import { scan } from '../kv/scan.ts';
 import type { KeyValue } from '../message.ts';
 import { printAs } from '../printing.ts';
-import { retryWaitMs } from '../transport/retry.ts';
+import { backoffMs } from '../transport/backoff.ts';
+import { sleep } from '../transport/deadline.ts';
 import { type Change, ChangeFeed } from './change-feed.ts';
 import type { WatchBatch } from './watch.ts';
 import type { WatchStream } from './watch-stream.ts';
@@ -53,6 +56,8 @@ export interface ViewEvents<T> {
 interface Entry<T> {
   readonly name: string;
   readonly revision: number;
+  /** Of the value's bytes. In another history a key may have another value at the same revision. */
+  readonly checksum: number;
   /** The last valid value, if there was one. */
   readonly value: { readonly parsed: T } | undefined;
 }
@@ -83,13 +88,13 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
   /** The time of the question that is not answered yet. */
   #askedAt: number | undefined;
   readonly #timer: NodeJS.Timeout;
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   private constructor(client: ClientCalls, prefix: BytesInput, parse: (bytes: Bytes) => T) {
     this.#client = client;
     this.#prefix = prefix;
     this.#parse = parse;
-    this.#stream = client.watchStream();
+    this.#stream = client.viewStream();
     this.#timer = setInterval(() => this.#ask(), ASK_EVERY_MS).unref();
   }
 
@@ -97,7 +102,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
   static async open<T>(client: ClientCalls, prefix: BytesInput, parse: (bytes: Bytes) => T): Promise<View<T>> {
     const view = new View(client, prefix, parse);
     try {
-      await view.#read();
+      await view.#readCurrent();
     } catch (error) {
       view.close();
       throw error;
@@ -170,7 +175,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
   /** Iterates over the changes from now on. A slow reader gets the newest value of each key. Ends with the view. */
   changes(): AsyncIterableIterator<Change<T>> {
     const feed = new ChangeFeed<T>((ended) => this.#feeds.delete(ended));
-    if (this.#isClosed) feed.end();
+    if (this.#closing.signal.aborted) feed.end();
     else this.#feeds.add(feed);
     return feed;
   }
@@ -179,7 +184,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
    * Resolves when the view contains everything up to `revision`. With the revision of a write, it contains the write.
    */
   async reached(revision: number): Promise<void> {
-    if (this.#revision >= revision || this.#isClosed) return;
+    if (this.#revision >= revision || this.#closing.signal.aborted) return;
     await new Promise<void>((reached) => {
       this.#waiting.push({ revision, reached });
       this.#ask();
@@ -188,7 +193,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
 
   /** Stops following the range. The view can still be read. May be called again. */
   close(): void {
-    this.#isClosed = true;
+    this.#closing.abort();
     clearInterval(this.#timer);
     this.#stream.close();
     for (const feed of this.#feeds) feed.end();
@@ -201,11 +206,15 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     return Promise.resolve();
   }
 
-  /** Reads the range. A large one may be compacted while it is read: then it is read again at a newer revision. */
-  async #read(): Promise<void> {
+  /** Reads the current revision. It may be compacted while a large range is read: then a newer one is read. */
+  async #readCurrent(): Promise<void> {
+    const { signal } = this.#closing;
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#readOnce();
+        const startedAt = REAL_CLOCK.now();
+        const { revision } = await this.#client.get(this.#prefix, { prefix: true, countOnly: true, signal });
+        await this.#readAt(revision);
+        this.#currentAt = startedAt;
         return;
       } catch (error) {
         const isCompacted = error instanceof ClientError && error.code === 'compacted';
@@ -214,51 +223,55 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     }
   }
 
-  /** Reads the range and reports the differences. */
-  async #readOnce(): Promise<void> {
-    const begunAt = REAL_CLOCK.now();
-    const { revision } = await this.#client.get(this.#prefix, { prefix: true, countOnly: true });
+  /** Reads the range at a revision and reports the differences. */
+  async #readAt(revision: number): Promise<void> {
     const gone = new Set(this.#entries.keys());
-    for await (const kv of scan(this.#client, this.#prefix, { prefix: true, revision })) {
+    for await (const kv of scan(this.#client, this.#prefix, { prefix: true, revision, signal: this.#closing.signal })) {
       const key = keyOf(kv.key);
       gone.delete(key);
-      if (this.#entries.get(key)?.revision !== kv.modRevision) this.#put(key, kv);
+      const entry = this.#entries.get(key);
+      if (entry?.revision !== kv.modRevision || entry.checksum !== crc32c(kv.value)) this.#put(key, kv);
     }
     for (const key of gone) this.#delete(key, revision);
-    this.#currentAt = begunAt;
+    // In another history the revision may be lower.
+    this.#revision = revision;
+    this.#saidRevision = 0;
     this.#arrive(revision);
+  }
+
+  /** Makes the view agree with the store again after its watch has ended. */
+  async #resync(): Promise<void> {
+    try {
+      await this.#readAt(this.#revision);
+    } catch (error) {
+      const isGone = error instanceof ClientError && (error.code === 'compacted' || error.code === 'futureRevision');
+      if (!isGone) throw error;
+      await this.#readCurrent();
+    }
   }
 
   /** Watches until the view or the client is closed. Calls `onWatch` when the server has the watch, or rejects it. */
   async #follow(onWatch: () => void): Promise<void> {
-    for (let attempt = 1; !this.#stream.isClosed; attempt++) {
+    for (let attempt = 0; !this.#stream.isClosed; attempt++) {
       try {
+        if (attempt > 0) await this.#resync();
         const watch = this.#stream.watch(this.#prefix, { prefix: true, startRevision: this.#revision + 1 });
         void watch.created.then(onWatch, onWatch);
         for await (const batch of watch.batches()) {
-          attempt = 1;
+          attempt = 0;
           this.#failure = undefined;
           this.#apply(batch);
         }
       } catch (error) {
-        if (!this.#stream.isClosed) await this.#readAgain(error, attempt);
+        if (this.#stream.isClosed) break;
+        // The next read repairs a compaction, and staleSince shows that no server responds.
+        const isExpected = error instanceof CompactedError || (error instanceof ClientError && isTransient(error));
+        if (!isExpected) this.#failure = error instanceof Error ? error : new Error(String(error));
+        await sleep(backoffMs(attempt), this.#closing.signal);
       }
     }
     this.close();
     onWatch();
-  }
-
-  /** Reads after a watch has failed. That mends a compaction. After any other error the next watch waits. */
-  async #readAgain(watchError: unknown, attempt: number): Promise<void> {
-    let failure = watchError;
-    try {
-      await this.#read();
-    } catch (error) {
-      failure = error;
-    }
-    if (failure instanceof CompactedError) return;
-    this.#failure = failure instanceof Error ? failure : new Error(String(failure));
-    await sleep(retryWaitMs(attempt));
   }
 
   #ask(): void {
@@ -299,17 +312,18 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     const { modRevision: revision } = kv;
     const before = this.#entries.get(key);
     const name = before?.name ?? textOf(kv.key);
+    const checksum = crc32c(kv.value);
     let parsed: T;
     try {
       parsed = this.#parse(kv.value);
     } catch (error) {
-      this.#entries.set(key, { name, revision, value: before?.value });
+      this.#entries.set(key, { name, revision, checksum, value: before?.value });
       const invalid = { key: name, value: Buffer.from(kv.value), revision, error };
       this.#invalid.set(name, invalid);
       for (const listener of this.#listeners.invalid) callSafely(listener, invalid);
       return;
     }
-    this.#entries.set(key, { name, revision, value: { parsed } });
+    this.#entries.set(key, { name, revision, checksum, value: { parsed } });
     this.#invalid.delete(name);
     this.#tell(key, { type: 'put', key: name, value: parsed, previous: before?.value?.parsed, revision });
   }

@@ -5,12 +5,13 @@
  *
  * The server confirms watches in the order of the requests. So an answer belongs to the oldest request without one, and
  * many watches can be created at once. After the loss of a stream, the watches are created again on the next endpoint,
- * each from its next revision.
+ * each from its next revision, unless the store has another history by then (history.ts).
  *
  * The stream also joins the fragments of large answers, and pauses while the buffer of a watch is full.
  */
 
 import { type Bytes, present, Status } from '../../base/index.ts';
+import { isStaleTokenMessage } from '../../failover/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { ClientError, CompactedError, WatchCanceledError } from '../error.ts';
 import { numberOf } from '../integer.ts';
@@ -18,9 +19,10 @@ import { type BytesInput, described, type Extent, integerOfInput } from '../kv/k
 import { isRange, type Keyspace } from '../kv/keyspace.ts';
 import { type WatchEvent, watchEventOf } from '../message.ts';
 import { checkNames, checkSignal, EXTENT, isOn, type Names } from '../options.ts';
+import { backoffMs } from '../transport/backoff.ts';
 import { type RawStream, reasonOf, type StreamStatus } from '../transport/connection.ts';
-import { retryWaitMs } from '../transport/retry.ts';
 import type { Transport } from '../transport/transport.ts';
+import { History } from './history.ts';
 import { FILTERS, Watch, type WatchFilter, type WatchHost } from './watch.ts';
 
 /** Options of a watch. */
@@ -68,9 +70,6 @@ const FATAL: ReadonlySet<Status> = new Set([
   Status.failedPrecondition,
 ]);
 
-/** The reasons with which a server rejects a watch because of its token. */
-const STALE_TOKEN = /(?:invalid auth token|revision of auth store is old|user name is empty)$/;
-
 interface Connected {
   readonly raw: RawStream;
   readonly byId: Map<number, Watch>;
@@ -85,22 +84,33 @@ interface Connected {
   readonly fragments: Map<number, { readonly events: WatchEvent[]; bytes: number }>;
 }
 
+export interface WatchStreamOptions {
+  readonly transport: Transport;
+  readonly space: Keyspace;
+  /** If false, the watches end without an error when the stream is lost. Their readers then read the keys again. */
+  readonly resumes: boolean;
+  readonly onClose: () => void;
+}
+
 /** A stream for watches. Made by `client.watchStream()`. */
 export class WatchStream implements WatchHost {
   readonly #transport: Transport;
   readonly #space: Keyspace;
+  readonly #resumes: boolean;
   readonly #onClose: () => void;
+  readonly #closing = new AbortController();
   readonly #watches = new Set<Watch>();
   readonly #full = new Set<Watch>();
   #connected: Connected | undefined;
   #retryTimer: NodeJS.Timeout | undefined;
-  /** Another token is asked for. The next stream waits for it. */
-  #isRenewing = false;
+  /** Set from the loss of a stream until the next one is opened. */
+  #isReconnecting = false;
+  #history = new History();
   #attempt = 0;
   #reconnections = 0;
-  #closed = false;
 
-  constructor(transport: Transport, space: Keyspace, onClose: () => void) {
+  constructor({ transport, space, resumes, onClose }: WatchStreamOptions) {
+    this.#resumes = resumes;
     this.#transport = transport;
     this.#space = space;
     this.#onClose = onClose;
@@ -108,7 +118,7 @@ export class WatchStream implements WatchHost {
 
   /** Whether `close` was called. */
   get isClosed(): boolean {
-    return this.#closed;
+    return this.#closing.signal.aborted;
   }
 
   /** How often the connection was lost. */
@@ -143,14 +153,14 @@ export class WatchStream implements WatchHost {
     };
     const startRevision = integerOfInput(options.startRevision, 'startRevision');
     const watch = new Watch(this, plan, startRevision, options.bufferBytesMax ?? BUFFER_BYTES_MAX_DEFAULT);
-    if (this.#closed) {
+    if (this.isClosed) {
       watch.finish(new ClientError(Status.canceled, 'the watch stream is closed'));
       return watch;
     }
     this.#watches.add(watch);
     this.#abortWith(watch, options.signal);
     if (this.#connected !== undefined) this.#create(this.#connected, watch);
-    else if (this.#retryTimer === undefined && !this.#isRenewing && this.#watches.has(watch)) this.#connect();
+    else if (!this.#isReconnecting && this.#watches.has(watch)) this.#connect();
     return watch;
   }
 
@@ -163,11 +173,10 @@ export class WatchStream implements WatchHost {
 
   /** Ends the stream and its watches. May be called again. */
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.isClosed) return;
+    this.#closing.abort();
     clearTimeout(this.#retryTimer);
-    for (const watch of this.#watches) watch.finish(undefined);
-    this.#watches.clear();
+    this.#finish([...this.#watches], undefined);
     this.#connected?.raw.cancel();
     this.#connected = undefined;
     this.#onClose();
@@ -206,7 +215,8 @@ export class WatchStream implements WatchHost {
   }
 
   #connect(): void {
-    this.#retryTimer = undefined;
+    // Without a watch to resume, the old history no longer matters.
+    if (this.#resumable().length === 0) this.#history = new History();
     const connected: Connected = {
       raw: this.#transport.duplex(
         METHOD,
@@ -218,7 +228,7 @@ export class WatchStream implements WatchHost {
             if (this.#connected === connected) this.#lost(connected, status);
           },
         },
-        { requireLeader: true },
+        { requireLeader: true, isMovable: true },
       ),
       byId: new Map(),
       ids: new Map(),
@@ -234,31 +244,51 @@ export class WatchStream implements WatchHost {
 
   #lost(connected: Connected, status: StreamStatus): void {
     this.#connected = undefined;
-    if (FATAL.has(status.code)) {
-      const error = new ClientError(status.code, status.message);
-      for (const watch of this.#watches) watch.finish(error);
-      this.#watches.clear();
-      return;
-    }
+    if (FATAL.has(status.code)) return this.#finish([...this.#watches], new ClientError(status.code, status.message));
     this.#reconnections++;
-    this.#attempt++;
     this.#transport.failed(connected.raw.endpoint);
-    if (this.#watches.size === 0) return;
-    this.#retryTimer = setTimeout(() => this.#connect(), retryWaitMs(this.#attempt));
+    if (!this.#resumes) this.#finish([...this.#watches], undefined);
+    return this.#reconnectLater();
   }
 
   /** Opens another stream for all watches, because the server does not accept the token of this one. */
   #restart(connected: Connected): void {
     this.#connected = undefined;
     connected.raw.cancel();
-    this.#attempt++;
     // If there is no other token, the next stream ends with the reason.
-    this.#isRenewing = true;
-    const again = (): void => {
-      this.#isRenewing = false;
-      if (!this.#closed) this.#retryTimer = setTimeout(() => this.#connect(), retryWaitMs(this.#attempt));
-    };
-    this.#transport.renewToken().then(again, again);
+    this.#transport.invalidateToken();
+    this.#reconnectLater();
+  }
+
+  #reconnectLater(): void {
+    this.#isReconnecting = true;
+    this.#retryTimer = setTimeout(() => void this.#reconnect(), backoffMs(++this.#attempt));
+  }
+
+  async #reconnect(): Promise<void> {
+    const [first] = this.#resumable();
+    try {
+      const change = first && (await this.#history.verify(this.#transport, first.plan.range.key, this.#closing.signal));
+      if (change !== undefined) this.#finish(this.#resumable(), change);
+    } catch (error) {
+      if (this.isClosed) return;
+      if (error instanceof ClientError) return this.#reconnectLater();
+      this.#finish(this.#resumable(), error instanceof Error ? error : new Error(String(error)));
+    }
+    this.#isReconnecting = false;
+    if (this.#watches.size > 0) this.#connect();
+  }
+
+  /** The watches that an earlier stream has confirmed. */
+  #resumable(): Watch[] {
+    return [...this.#watches].filter((watch) => watch.isConfirmed);
+  }
+
+  #finish(watches: readonly Watch[], error: Error | undefined): void {
+    for (const watch of watches) {
+      this.#watches.delete(watch);
+      watch.finish(error);
+    }
   }
 
   #create(connected: Connected, watch: Watch): void {
@@ -296,11 +326,12 @@ export class WatchStream implements WatchHost {
     const response = etcdserverpb.WatchResponse.decode(message);
     const id = numberOf(response.watch_id);
     const revision = numberOf(response.header?.revision);
-    if (response.canceled && this.#transport.signsIn && STALE_TOKEN.test(response.cancel_reason)) {
+    if (response.canceled && this.#transport.hasCredentials && isStaleTokenMessage(response.cancel_reason)) {
       this.#restart(connected);
       return;
     }
     this.#attempt = 0;
+    this.#history.record(response);
     if (response.created) {
       this.#created(connected, id, revision, response);
     } else if (response.canceled) {

@@ -71,6 +71,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
   #buffer: Buffered[] = [];
   #bufferBytes = 0;
   #full = false;
+  #isConfirmed = false;
   #ended: { readonly error: Error | undefined } | undefined;
   #wake: (() => void) | undefined;
   #finished: () => void = () => {};
@@ -93,6 +94,14 @@ export class Watch implements AsyncIterable<WatchEvent> {
    */
   get nextRevision(): number {
     return this.#nextRevision;
+  }
+
+  /**
+   * Whether a server has confirmed the watch.
+   * @internal
+   */
+  get isConfirmed(): boolean {
+    return this.#isConfirmed;
   }
 
   /** Whether the watch has ended. */
@@ -122,6 +131,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
   /** For the stream: the server has confirmed the watch. */
   confirm(revision: number): void {
     if (this.#nextRevision === 0) this.#nextRevision = revision + 1;
+    this.#isConfirmed = true;
     this.#confirm(revision);
   }
 
