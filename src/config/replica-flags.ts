@@ -27,7 +27,7 @@ Upstream:
     Whom the replica signs in as, 'name' or 'name:password'. Needed where auth
     is on; the user must be allowed to read all keys, also with --prefix.
   --upstream-password-file ''
-    A file with the password of that user.
+    A file with the password of that user. It is read again for each login.
   --upstream-trusted-ca-file ''
     Whose certificates to believe of the members.
   --upstream-cert-file '', --upstream-key-file ''
@@ -164,11 +164,15 @@ function credentialsOf(
     }
     return { name: user, password };
   }
-  try {
-    // The line end that editors add is not part of the password.
-    return { name: user, password: readFile(passwordFile).replace(/\r?\n$/, '') };
-  } catch (error) {
-    const reason = messageOf(error);
-    throw new ConfigError(`--upstream-password-file: ${reason}`, { cause: error });
-  }
+  const read = (): string => {
+    try {
+      // The line end that editors add is not part of the password.
+      return readFile(passwordFile).replace(/\r?\n$/, '');
+    } catch (error) {
+      throw new ConfigError(`--upstream-password-file: ${messageOf(error)}`, { cause: error });
+    }
+  };
+  // A file that cannot be read ends the start. Later it is read again for each login.
+  read();
+  return { name: user, password: read };
 }

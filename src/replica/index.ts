@@ -7,4 +7,5 @@ export { OtherHistoryError } from './copy/replicator.ts';
 export * from './replica.ts';
 export * from './replica-methods.ts';
 export type { Problem } from './upstream/link.ts';
-export { type Credentials, Upstream, type UpstreamOptions } from './upstream/upstream.ts';
+export type { Credentials } from './upstream/login.ts';
+export { Upstream, type UpstreamOptions } from './upstream/upstream.ts';

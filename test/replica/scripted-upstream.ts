@@ -3,7 +3,7 @@
 import { expect } from 'vitest';
 import { type Bytes, type Clock, Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import type { Connection, ConnectionCall } from '../../src/replica/upstream/link.ts';
+import type { ConnectionCall, WireConnection } from '../../src/replica/upstream/link.ts';
 import { RANGE_METHOD, Upstream, WATCH_METHOD } from '../../src/replica/upstream/upstream.ts';
 import type { CallListener } from '../../src/wire/index.ts';
 
@@ -11,7 +11,7 @@ interface Script {
   readonly range: (request: pb.RangeRequest, listener: CallListener) => void;
   readonly watch: (request: pb.WatchRequest, listener: CallListener) => void;
   /** With it the replica has a user. */
-  readonly signIn?: (listener: CallListener, connection: Connection) => void;
+  readonly signIn?: (listener: CallListener, connection: WireConnection) => void;
 }
 
 export function answer(listener: CallListener, message: Bytes): void {
@@ -19,7 +19,7 @@ export function answer(listener: CallListener, message: Bytes): void {
   listener.ended({ code: Status.ok, message: '' });
 }
 
-function scriptedConnection(script: Script): Connection {
+function scriptedConnection(script: Script): WireConnection {
   const nothing = (): void => undefined;
   const connection = {
     isOpen: true,

@@ -8,7 +8,7 @@
 
 import { type Bytes, below, type Prng, Status } from '../../src/base/index.ts';
 import { collected, joined } from '../../src/codec/index.ts';
-import type { Connection, ConnectionCall } from '../../src/replica/upstream/link.ts';
+import type { ConnectionCall, WireConnection } from '../../src/replica/upstream/link.ts';
 import type {
   CallContext,
   CallListener,
@@ -76,7 +76,7 @@ export interface MemoryConnectionOptions {
   readonly onClosed: (problem: string) => void;
 }
 
-export class MemoryConnection implements Connection {
+export class MemoryConnection implements WireConnection {
   readonly options: MemoryConnectionOptions;
   readonly calls = new Set<MemoryCall>();
   #isOpen = true;

@@ -52,8 +52,8 @@ export async function enterLine(
 }
 
 /**
- * Finds the last key under `prefix` that was created before this one, if any, and the revision of the read. Rejects with a LeaseLostError if this one is
- * gone.
+ * Finds the last key under `prefix` that was created before this one, if any, and the revision of the read. Rejects
+ * with a LeaseLostError if this one is gone.
  */
 export async function whoIsBefore(
   client: ClientCalls,

@@ -39,7 +39,8 @@ export class History {
         const bytes = etcdserverpb.RangeRequest.encode(request).finish();
         return etcdserverpb.RangeResponse.decode(await transport.unary(RANGE, bytes, 'safe', { signal }));
       } catch (error) {
-        // A compacted revision or a revoked permission proves nothing. The server reports it to the watches it concerns.
+        // A compacted revision or a revoked permission proves nothing. The server reports it to the watches it
+        // concerns.
         if (error instanceof ClientError && !isTransient(error)) return undefined;
         throw error;
       }

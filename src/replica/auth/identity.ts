@@ -2,16 +2,29 @@
  * Identifies a caller to the upstream: the replica forwards the caller's token. The upstream cannot see a certificate
  * that was shown to the replica, so a caller without a token has no user.
  *
- * If the replica itself shows a certificate upstream, a call without a token would get the replica's rights. So the
- * replica adds an invalid token. The rejection that follows is translated to "user name is empty", which is the cause.
+ * If the replica itself shows a certificate upstream, a call without a token would get the replica's permissions. So
+ * the replica adds an invalid placeholder token. While auth is off, the upstream ignores it. While auth is on, it
+ * rejects the call, and the replica translates that to "user name is empty", which is the cause.
+ *
+ * etcd up to 3.4.27 and 3.5.9 rejects the placeholder even while auth is off. It gets the header of etcd's own JSON
+ * gateway instead, which makes it ignore the certificate. That is no choice for other servers: etcd logs a warning for
+ * each such call, and a server that does not know the header would grant the replica's permissions.
  */
 
-import { ERRORS, type ErrorCode } from '../../base/index.ts';
+import { type Clock, EMPTY_BYTES, ERRORS, type ErrorCode } from '../../base/index.ts';
+import { etcdserverpb } from '../../gen/etcd.js';
 import { GUARD_TABLE } from '../../rpc/index.ts';
-import type { CallContext, CallMetadata, CallStatus } from '../../wire/index.ts';
+import { type CallContext, CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
+import { ask, type Connection, isAway } from '../upstream/connection.ts';
+
+const PLACEHOLDER = 'nobody';
+const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
+const STATUS_MS_MAX = 3000;
+/** The last patch release that rejects the placeholder, by minor version. */
+const LAST_REJECTING: Readonly<Record<string, number>> = { '3.4': 27, '3.5': 9 };
 
 const NO_METADATA: CallMetadata = new Map();
-const NOBODYS_TOKEN: CallMetadata = new Map([['token', 'nobody']]);
+const PLACEHOLDER_METADATA: CallMetadata = new Map([['token', PLACEHOLDER]]);
 
 export class Identity {
   /** The metadata that is sent for callers without a token. */
@@ -20,7 +33,7 @@ export class Identity {
 
   constructor(showsCertificate: boolean) {
     this.#showsCertificate = showsCertificate;
-    this.nobody = showsCertificate ? NOBODYS_TOKEN : NO_METADATA;
+    this.nobody = showsCertificate ? PLACEHOLDER_METADATA : NO_METADATA;
   }
 
   /** Returns '' if the caller shows no token. */
@@ -30,7 +43,7 @@ export class Identity {
 
   metadataOf(call: CallContext): CallMetadata {
     const { metadata } = call;
-    // Signing in needs no token, and etcd 3.4 rejects an invalid one even there.
+    // Authenticate needs no token, and etcd 3.4 rejects an invalid one even there.
     if (!this.#showsCertificate || this.tokenOf(call) !== '' || GUARD_TABLE.get(call.method) === 'open')
       return metadata;
     return metadata.size === 0 ? this.nobody : new Map([...metadata, ...this.nobody]);
@@ -47,6 +60,28 @@ export class Identity {
     const isOurs = this.#showsCertificate && rejection === 'invalidAuthToken';
     return isOurs && this.tokenOf(call) === '' ? 'userEmpty' : rejection;
   }
+}
+
+/** Whether the member is an etcd that rejects the placeholder while auth is off. Rejects if it does not respond. */
+export async function rejectsPlaceholder(connection: Connection, clock: Clock): Promise<boolean> {
+  try {
+    const options = { clock, timeoutMs: STATUS_MS_MAX, metadata: NO_METADATA };
+    const { version } = etcdserverpb.StatusResponse.decode(await ask(connection, STATUS_METHOD, EMPTY_BYTES, options));
+    const [, minor = '', patch] = /^(\d+\.\d+)\.(\d+)/.exec(version) ?? [];
+    return Number(patch) <= (LAST_REJECTING[minor] ?? -1);
+  } catch (error) {
+    // Only later versions want a permission for Status.
+    if (error instanceof CallError && !isAway(error)) return false;
+    throw error;
+  }
+}
+
+/** The metadata for such an etcd. */
+export function withoutPlaceholder(metadata: CallMetadata): CallMetadata {
+  if (metadata.get('token') !== PLACEHOLDER) return metadata;
+  const replaced = new Map(metadata).set('grpcgateway-accept', '*/*');
+  replaced.delete('token');
+  return replaced;
 }
 
 function statusOf(code: ErrorCode): CallStatus {

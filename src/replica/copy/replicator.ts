@@ -85,7 +85,6 @@ export class Replicator {
   /** Follows until it is stopped. Rejects with OtherHistoryError, or with an error of the copy. */
   async run(): Promise<void> {
     const { upstream, clock } = this.#options;
-    upstream.link.whenLeft(() => this.#watch?.close());
     while (!this.#isStopped) {
       let connection: Connection | undefined;
       try {

@@ -1,23 +1,26 @@
 /**
- * Forwards calls to the upstream unchanged, with the caller's token, and returns its answers and errors unchanged. When
- * the caller cancels or the deadline passes, the upstream call is cancelled too.
+ * Forwards calls to the upstream unchanged, with the caller's token, and returns its responses and errors unchanged.
+ * When the caller cancels or the deadline passes, the upstream call is cancelled too. A unary call that the member has
+ * certainly not processed is sent again, to the next member if that one was left.
  *
- * The answer to a write waits until the write has arrived in the copy, so that any later read here sees it. The answer
- * to a compaction waits likewise.
+ * The response to a write waits until the write has arrived in the copy, so that any later read here sees it. The
+ * response to a compaction waits likewise.
  */
 
 import { type Bytes, Status } from '../../base/index.ts';
+import { mayRetry } from '../../failover/index.ts';
 import {
+  type Call,
   type CallContext,
   CallError,
   type CallListener,
   type CallStatus,
-  type DuplexStream,
   type Method,
-  type SendStream,
+  methodOf,
 } from '../../wire/index.ts';
 import type { Identity } from '../auth/identity.ts';
-import { type Connection, type ConnectionCall, callOn, type Link } from './link.ts';
+import { type Connection, type ConnectionCall, callOn } from './connection.ts';
+import type { Link } from './link.ts';
 import { decodeHeader } from './messages.ts';
 
 export interface ForwardOptions {
@@ -30,7 +33,7 @@ export interface ForwardOptions {
 }
 
 const COMPACT = '/etcdserverpb.KV/Compact';
-/** Methods that may change keys. The header of their answers has the revision after the change. */
+/** Methods that may change keys. The header of their responses has the revision after the change. */
 const WRITES: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/Put',
   '/etcdserverpb.KV/DeleteRange',
@@ -43,37 +46,40 @@ const WRITES: ReadonlySet<string> = new Set([
   '/v3electionpb.Election/Resign',
 ]);
 
+const ATTEMPTS_MAX = 3;
+
+/** The status of a call that its caller has cancelled. The caller does not receive it. */
+const CANCELLED: CallStatus = { code: Status.canceled, message: 'the caller has given up' };
+
 export function forwarded(options: ForwardOptions, name: string, kind: Method['kind']): Method {
-  switch (kind) {
-    case 'unary':
-      return { kind, handler: (request, call) => forwardUnary(options, name, request, call) };
-    case 'serverStream':
-      return {
-        kind,
-        handler: (request, stream, call) => {
-          connect(options, name, call, stream, (upstream) => {
-            upstream.write(request);
-            upstream.end();
-          });
-        },
-      };
-    case 'duplex':
-      return { kind, handler: (stream, call) => forwardDuplex(options, name, stream, call) };
-    default:
-      return kind satisfies never;
-  }
+  return methodOf(kind, (call) =>
+    call.kind === 'unary'
+      ? forwardUnary(options, name, call.request, call.context)
+      : forwardStream(options, name, call),
+  );
 }
 
 async function forwardUnary(options: ForwardOptions, name: string, request: Bytes, call: CallContext): Promise<Bytes> {
-  const { link } = options;
-  const connection = link.current ?? (await link.connection());
-  const answer = await answerOf(connection, options, name, request, call);
-  if (WRITES.has(name)) await options.reached(decodeHeader(answer).revision);
+  const response = await withRetries(options, name, request, call);
+  if (WRITES.has(name)) await options.reached(decodeHeader(response).revision);
   else if (name === COMPACT) await options.compacted();
-  return answer;
+  return response;
 }
 
-function answerOf(
+async function withRetries(options: ForwardOptions, name: string, request: Bytes, call: CallContext): Promise<Bytes> {
+  const { link } = options;
+  for (let attempt = 1; ; attempt++) {
+    const connection = link.current ?? (await link.connection());
+    try {
+      return await unary(connection, options, name, request, call);
+    } catch (error) {
+      if (!(error instanceof CallError) || attempt === ATTEMPTS_MAX) throw error;
+      if (!mayRetry({ status: error.status.code, message: error.message }, 'unsent')) throw error;
+    }
+  }
+}
+
+function unary(
   connection: Connection,
   { identity }: ForwardOptions,
   name: string,
@@ -81,13 +87,15 @@ function answerOf(
   call: CallContext,
 ): Promise<Bytes> {
   return new Promise((resolve, reject) => {
-    let answer: Bytes | undefined;
+    // The caller may have given up while the call waited for a connection.
+    if (call.cancelled) throw new CallError(CANCELLED);
+    let response: Bytes | undefined;
     const listener: CallListener = {
       message: (bytes) => {
-        answer = bytes;
+        response = bytes;
       },
       ended: (status) => {
-        if (status.code === Status.ok && answer !== undefined) resolve(answer);
+        if (status.code === Status.ok && response !== undefined) resolve(response);
         else reject(new CallError(identity.statusFor(call, status)));
       },
     };
@@ -96,61 +104,42 @@ function answerOf(
     upstream.end();
     call.onCancelled(() => {
       upstream.cancel();
-      reject(new CallError(GIVEN_UP));
+      reject(new CallError(CANCELLED));
     });
   });
 }
 
-/** The status of a call that its caller has cancelled. The caller does not receive it. */
-const GIVEN_UP: CallStatus = { code: Status.canceled, message: 'the caller has given up' };
+type StreamCall = Exclude<Call, { kind: 'unary' }>;
 
-function forwardDuplex(options: ForwardOptions, name: string, stream: DuplexStream, call: CallContext): void {
+/** Passes messages both ways, each as fast as its receiver reads. */
+function forwardStream({ link, identity }: ForwardOptions, name: string, call: StreamCall): undefined {
+  const { context, stream } = call;
   let upstream: ConnectionCall | undefined;
-  stream.onMessage((message) => {
-    if (upstream?.write(message) === false) stream.pause();
-  });
-  stream.onHalfClose(() => upstream?.end());
-  // Until the upstream call begins, the client is held back.
-  stream.pause();
-  connect(
-    options,
-    name,
-    call,
-    stream,
-    (begun) => {
-      upstream = begun;
-      stream.resume();
+  const resumeClient = (): void => (call.kind === 'duplex' ? call.stream.resume() : undefined);
+  if (call.kind === 'duplex') {
+    call.stream.onMessage((message) => {
+      if (upstream?.write(message) === false) call.stream.pause();
+    });
+    call.stream.onHalfClose(() => upstream?.end());
+    // The client's messages wait until the upstream call begins.
+    call.stream.pause();
+  }
+  const listener: CallListener = {
+    message: (bytes) => {
+      if (!stream.write(bytes)) upstream?.pause();
     },
-    () => stream.resume(),
-  );
-}
-
-/** Opens the call upstream and passes its messages to the client, as fast as the client reads them. */
-function connect(
-  { link, identity }: ForwardOptions,
-  name: string,
-  call: CallContext,
-  stream: SendStream,
-  begun: (upstream: ConnectionCall) => void,
-  writable?: () => void,
-): void {
+    ended: (status) => stream.end(identity.statusFor(context, status)),
+    writable: resumeClient,
+  };
   const begin = (connection: Connection): void => {
-    if (call.cancelled) return;
-    const upstream: ConnectionCall = callOn(
-      connection,
-      name,
-      {
-        message: (bytes) => {
-          if (!stream.write(bytes)) upstream.pause();
-        },
-        ended: (status) => stream.end(identity.statusFor(call, status)),
-        ...(writable === undefined ? {} : { writable }),
-      },
-      identity.metadataOf(call),
-    );
-    stream.onWritable(() => upstream.resume());
-    call.onCancelled(() => upstream.cancel());
-    begun(upstream);
+    if (context.cancelled) return;
+    const begun = callOn(connection, name, listener, identity.metadataOf(context));
+    upstream = begun;
+    stream.onWritable(() => begun.resume());
+    context.onCancelled(() => begun.cancel());
+    if (call.kind === 'duplex') return resumeClient();
+    begun.write(call.request);
+    return begun.end();
   };
   link
     .connection()

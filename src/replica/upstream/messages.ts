@@ -161,24 +161,6 @@ function pairIn(reader: ProtoReader): KeyValue {
   return { key, createRevision, modRevision, version, value, lease };
 }
 
-export function encodeAuthenticate(name: string, password: string): Bytes {
-  const writer = new ProtoWriter();
-  writer.bytesField(2, Buffer.from(password));
-  writer.bytesField(1, Buffer.from(name));
-  return joined(writer.finish());
-}
-
-/** Reads the token from the answer to Authenticate. */
-export function decodeToken(bytes: Bytes): string {
-  let token = '';
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 2) token = reader.text();
-    else reader.skip();
-  }
-  return token;
-}
-
 /** Reads the leader from a member's status; 0n if there is none. */
 export function decodeLeader(bytes: Bytes): bigint {
   let leader = 0n;

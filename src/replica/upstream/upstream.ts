@@ -3,27 +3,22 @@
  * read keys. When the upstream rejects a token as invalid, the replica signs in again and repeats the call.
  */
 
-import { type Bytes, EMPTY_BYTES, ERRORS, Status } from '../../base/index.ts';
+import { type Bytes, EMPTY_BYTES, Status } from '../../base/index.ts';
+import { isStaleTokenMessage } from '../../failover/index.ts';
 import { CallError, type CallListener, type CallMetadata } from '../../wire/index.ts';
 import { Identity } from '../auth/identity.ts';
 import { ask, type Connection, type ConnectionCall, callOn, isAway, Link, type LinkOptions } from './link.ts';
+import { type Credentials, Login } from './login.ts';
 import {
   decodeHeader,
   decodeLeader,
   decodeRangeAnswer,
-  decodeToken,
   EVERYTHING,
-  encodeAuthenticate,
   encodeRangeRequest,
   type RangeAnswer,
   type RangeRequest,
   type UpstreamHeader,
 } from './messages.ts';
-
-export interface Credentials {
-  readonly name: string;
-  readonly password: string;
-}
 
 export interface UpstreamOptions extends Omit<LinkOptions, 'admit'> {
   readonly credentials?: Credentials | undefined;
@@ -33,7 +28,6 @@ export interface UpstreamOptions extends Omit<LinkOptions, 'admit'> {
 
 export const RANGE_METHOD = '/etcdserverpb.KV/Range';
 export const WATCH_METHOD = '/etcdserverpb.Watch/Watch';
-const AUTHENTICATE_METHOD = '/etcdserverpb.Auth/Authenticate';
 const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
 
 /** etcd gives a proposal 5 s and two elections. */
@@ -41,13 +35,6 @@ export const RESPONSE_MS_MAX = 7000;
 
 /** Beyond this a member is taken for one that is cut off, and another one is asked. */
 const QUESTION_MS_MAX = 4000;
-
-/** How a call is rejected for its token only. */
-const STALE_TOKEN: ReadonlySet<string> = new Set([
-  ERRORS.invalidAuthToken.text,
-  ERRORS.oldAuthRevision.text,
-  ERRORS.userEmpty.text,
-]);
 
 const NO_METADATA: CallMetadata = new Map();
 
@@ -76,14 +63,14 @@ export class Upstream {
   /** Identifies the replica's callers to the upstream. */
   readonly identity: Identity;
   readonly #options: UpstreamOptions;
-  /** The metadata of the replica's own calls; undefined before it has signed in. */
-  #metadata: Promise<CallMetadata> | undefined;
+  readonly #login: Login | undefined;
   /** The cluster that the replica belongs to; 0n until it is known. */
   #clusterId = 0n;
   #leader = 0n;
 
   constructor(options: UpstreamOptions) {
     this.#options = options;
+    this.#login = options.credentials && new Login(options.credentials, options.clock);
     this.identity = new Identity(options.showsCertificate);
     this.link = new Link({ ...options, admit: (connection) => this.#admit(connection) });
   }
@@ -151,7 +138,7 @@ export class Upstream {
 
   /** Forgets the token, because the upstream has rejected it. */
   refused(): void {
-    this.#metadata = undefined;
+    this.#login?.invalidate();
   }
 
   async #admit(connection: Connection): Promise<void> {
@@ -185,32 +172,14 @@ export class Upstream {
     }
   }
 
-  #signedIn(connection: Connection): Promise<CallMetadata> {
-    if (this.#metadata !== undefined) return this.#metadata;
-    const signingIn = this.#signIn(connection);
-    this.#metadata = signingIn;
-    signingIn.catch(() => {
-      if (this.#metadata === signingIn) this.#metadata = undefined;
-    });
-    return signingIn;
-  }
-
-  async #signIn(connection: Connection): Promise<CallMetadata> {
-    const { clock, credentials } = this.#options;
-    if (credentials === undefined) return NO_METADATA;
-    const request = encodeAuthenticate(credentials.name, credentials.password);
-    const options = { clock, timeoutMs: RESPONSE_MS_MAX, metadata: NO_METADATA };
-    try {
-      return new Map([['token', decodeToken(await ask(connection, AUTHENTICATE_METHOD, request, options))]]);
-    } catch (error) {
-      // While auth is off, no token is needed.
-      if (error instanceof CallError && error.message === ERRORS.authNotEnabled.text) return NO_METADATA;
-      throw error;
-    }
+  /** The metadata of the replica's own calls. */
+  async #signedIn(connection: Connection): Promise<CallMetadata> {
+    const token = await this.#login?.token(connection);
+    return token === undefined ? NO_METADATA : new Map([['token', token]]);
   }
 }
 
 /** Whether a call was rejected because of its token. */
 export function isStaleToken(error: unknown): boolean {
-  return error instanceof CallError && STALE_TOKEN.has(error.message);
+  return error instanceof CallError && isStaleTokenMessage(error.message);
 }

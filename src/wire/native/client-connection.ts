@@ -61,6 +61,9 @@ export type CallMetadata = ReadonlyMap<string, string>;
 
 const NO_METADATA: CallMetadata = new Map();
 
+/** Begins the message of a call that the server has certainly not processed. Clients know these words from grpc-js. */
+export const REFUSED_STREAM = 'Stream refused by server';
+
 const PING_PAYLOAD: Buffer = Buffer.from('hereyet?');
 
 export class ClientConnection implements FrameSink, CallHost {
@@ -111,6 +114,11 @@ export class ClientConnection implements FrameSink, CallHost {
   /** Whether calls can begin. */
   get isOpen(): boolean {
     return this.#problem === undefined;
+  }
+
+  /** The server's limit of concurrent calls, known after `onOpen`. It refuses the calls beyond it. */
+  get streamsMax(): number {
+    return this.#peerSettings.streamsMax;
   }
 
   /** Begins a call of '/package.Service/Method'. Throws an Error if no more calls can begin. */
@@ -266,7 +274,7 @@ export class ClientConnection implements FrameSink, CallHost {
     const last = readUint32(payload, 0) & 0x7fff_ffff;
     this.#problem ??=
       `the server takes no more calls (${readUint32(payload, 4)}) ${payload.toString('utf8', 8)}`.trim();
-    const status = { code: Status.unavailable, message: this.#problem };
+    const status = { code: Status.unavailable, message: `${REFUSED_STREAM}: ${this.#problem}` };
     for (const call of this.#calls.values()) if (call.id > last) call.over(status);
     this.close();
   }
@@ -327,7 +335,9 @@ function requestHeaders({ scheme, authority }: ClientConnectionOptions, path: st
 
 function resetStatus(payload: Buffer): CallStatus {
   if (payload.length !== 4) throw new ConnectionError(ErrorCode.frameSizeError, 'RST_STREAM of a wrong size');
-  return { code: Status.unavailable, message: `the server has reset the call (${readUint32(payload, 0)})` };
+  const error = readUint32(payload, 0);
+  const message = error === ErrorCode.refusedStream ? REFUSED_STREAM : `the server has reset the call (${error})`;
+  return { code: Status.unavailable, message };
 }
 
 function openWindow(whose: { openWindow(bytes: number): boolean }, bytes: number): void {

@@ -45,11 +45,17 @@ function settingsPayload(settings: readonly (readonly [id: number, value: number
 export interface PeerSettings {
   /** The window of its streams. */
   readonly streamWindow: number;
+  /** The most streams that we may have open at a time. */
+  readonly streamsMax: number;
   /** It has once allowed less than HPACK's default table, so it must be told that header blocks use none. */
   readonly wantsTableSize: boolean;
 }
 
-export const INITIAL_SETTINGS: PeerSettings = { streamWindow: WINDOW_BYTES_INITIAL, wantsTableSize: false };
+export const INITIAL_SETTINGS: PeerSettings = {
+  streamWindow: WINDOW_BYTES_INITIAL,
+  streamsMax: Infinity,
+  wantsTableSize: false,
+};
 
 /**
  * What these SETTINGS change. Nothing else in them matters here: frames are never larger than every client accepts, and
@@ -57,7 +63,7 @@ export const INITIAL_SETTINGS: PeerSettings = { streamWindow: WINDOW_BYTES_INITI
  */
 export function settingsAfter(payload: Buffer, before: PeerSettings): PeerSettings {
   if (payload.length % SETTING_BYTES !== 0) throw new ConnectionError(ErrorCode.frameSizeError, 'SETTINGS cut off');
-  let { streamWindow, wantsTableSize } = before;
+  let { streamWindow, streamsMax, wantsTableSize } = before;
   for (let at = 0; at < payload.length; at += SETTING_BYTES) {
     const id = payload.readUInt16BE(at);
     const value = readUint32(payload, at + 2);
@@ -67,11 +73,12 @@ export function settingsAfter(payload: Buffer, before: PeerSettings): PeerSettin
       throw new ConnectionError(ErrorCode.protocolError, `MAX_FRAME_SIZE of ${value}`);
     }
     if (id === SettingId.headerTableSize && value < TABLE_BYTES_MAX) wantsTableSize = true;
+    if (id === SettingId.streamsMax) streamsMax = value;
     if (id !== SettingId.initialWindowSize) continue;
     if (value > WINDOW_BYTES_MAX) throw new ConnectionError(ErrorCode.flowControlError, `a window of ${value}`);
     streamWindow = value;
   }
-  return { streamWindow, wantsTableSize };
+  return { streamWindow, streamsMax, wantsTableSize };
 }
 
 /** What is added to the window of the connection at the beginning. */

@@ -290,7 +290,12 @@ describe('a scripted server', () => {
     ['announces more than is taken', Buffer.concat([greeting, data(announced)]), 'too large'],
     ['ends without a status', Buffer.concat([greeting, data(bytes(''), FrameFlag.endStream)]), 'without a status'],
     ['answers as HTTP', Buffer.concat([SETTINGS, frame(1, 5, 1, Buffer.of(0x8d))]), 'status 404 of HTTP'],
-    ['resets the call', Buffer.concat([greeting, frame(3, 0, 1, Buffer.of(0, 0, 0, 7))]), 'has reset the call (7)'],
+    ['resets the call', Buffer.concat([greeting, frame(3, 0, 1, Buffer.of(0, 0, 0, 2))]), 'has reset the call (2)'],
+    [
+      'refuses the stream',
+      Buffer.concat([greeting, frame(3, 0, 1, Buffer.of(0, 0, 0, 7))]),
+      'Stream refused by server',
+    ],
   ])('and that %s ends the call', async (_, script, problem) => {
     const { messages, end } = serveDuplex(open(await scripted(script)));
     const { code, message } = await end;

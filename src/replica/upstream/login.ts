@@ -1,0 +1,64 @@
+/** The replica's login as the user of --upstream-user. */
+
+import { type Clock, messageOf, Status } from '../../base/index.ts';
+import { NO_TOKEN, TokenCache } from '../../failover/index.ts';
+import { etcdserverpb } from '../../gen/etcd.js';
+import { CallError } from '../../wire/index.ts';
+import { REQUIRE_LEADER } from './channel.ts';
+import { ask, type Connection } from './connection.ts';
+
+export interface Credentials {
+  readonly name: string;
+  /** A function is called before each login, so a password file may change. */
+  readonly password: string | (() => string);
+}
+
+const AUTHENTICATE_METHOD = '/etcdserverpb.Auth/Authenticate';
+/** etcd gives a proposal 5 s and two elections. */
+const LOGIN_MS_MAX = 7000;
+/** A replica whose password is rejected logs in twice a minute. A changed password is tried at once. */
+const LOGIN_BACKOFF_MS_MAX = 30_000;
+
+export class Login {
+  readonly #credentials: Credentials;
+  readonly #clock: Clock;
+  readonly #cache: TokenCache;
+
+  constructor(credentials: Credentials, clock: Clock) {
+    this.#credentials = credentials;
+    this.#clock = clock;
+    this.#cache = new TokenCache({ clock, password: () => this.#password(), backoffMsMax: LOGIN_BACKOFF_MS_MAX });
+  }
+
+  /** Resolves to the token, or to undefined while auth is off. Logs in if necessary. Rejects with a CallError. */
+  token(connection: Connection): Promise<string | undefined> {
+    return new Promise((resolve, reject) => {
+      this.#cache.get(
+        (password, done) => void this.#authenticate(connection, password).then(done, done),
+        (result) => (typeof result === 'string' ? resolve(result === NO_TOKEN ? undefined : result) : reject(result)),
+      );
+    });
+  }
+
+  /** Forgets the token, because the upstream has rejected it. */
+  invalidate(): void {
+    this.#cache.invalidate(this.#cache.token);
+  }
+
+  #password(): string {
+    const { password } = this.#credentials;
+    try {
+      return typeof password === 'string' ? password : password();
+    } catch (error) {
+      // The file may be missing for a moment while it is replaced.
+      throw new CallError({ code: Status.unavailable, message: messageOf(error) });
+    }
+  }
+
+  async #authenticate(connection: Connection, password: string): Promise<string> {
+    const request = etcdserverpb.AuthenticateRequest.encode({ name: this.#credentials.name, password }).finish();
+    // Without a leader the login would wait, and then fail with an error that depends on etcd's version.
+    const options = { clock: this.#clock, timeoutMs: LOGIN_MS_MAX, metadata: REQUIRE_LEADER };
+    return etcdserverpb.AuthenticateResponse.decode(await ask(connection, AUTHENTICATE_METHOD, request, options)).token;
+  }
+}
