@@ -43,7 +43,11 @@ export interface EventChunk {
   readonly next: number | undefined;
 }
 
+let lists = 0;
+
 export class EventList {
+  /** Identifies the list in the keys of caches. */
+  readonly id: number = lists++;
   /** Set in a LargeEventList: its events are in the store, and `events` is empty. */
   large: LargeRevision | undefined = undefined;
   readonly events: SharedEvent[];

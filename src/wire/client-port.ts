@@ -17,7 +17,7 @@ export interface ClientPortOptions {
   readonly wire: WireKind;
   readonly grpc: GrpcServerOptions;
   readonly http: HttpServerOptions;
-  /** Whether plain HTTP is also answered over HTTP/2. False if it has addresses of its own. */
+  /** Whether plain HTTP is also served over HTTP/2. False if it has addresses of its own. */
   readonly servesHttp2?: boolean;
   /** The limit for each address, see PortMuxOptions. */
   readonly connectionsMax?: number | undefined;
@@ -35,7 +35,7 @@ export interface Entrance {
   readonly serves?: 'grpc' | 'http';
 }
 
-/** The answer to HTTP/1 clients where only gRPC is served. */
+/** The response to HTTP/1 clients where only gRPC is served. */
 const HTTP_ELSEWHERE =
   'HTTP/1.1 421 Misdirected Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n' +
   'This address serves gRPC alone. HTTP is served at --listen-client-http-urls.\n';
@@ -48,7 +48,7 @@ export class ClientPort {
   readonly #muxes: PortMux[] = [];
 
   private constructor(options: ClientPortOptions, grpc: GrpcServer, http: HttpServer) {
-    // grpc-js answers nothing but gRPC over HTTP/2.
+    // grpc-js serves nothing but gRPC over HTTP/2.
     this.#prefersHttp2 = options.wire === 'native';
     this.#grpc = grpc;
     this.#http = http;
@@ -59,9 +59,9 @@ export class ClientPort {
   static async make(options: ClientPortOptions): Promise<ClientPort> {
     const held = new HeldBytes(options.heldBytesMax);
     const http = new HttpServer({ held, ...options.http });
-    const answer: ServeHttp = (method, url) => http.serveHttp2(method, url);
-    const answers = options.servesHttp2 === false ? {} : { http: answer };
-    const grpc = await grpcServer(options.wire, { held, ...options.grpc, ...answers });
+    const serveHttp: ServeHttp = (method, url) => http.serveHttp2(method, url);
+    const overHttp2 = options.servesHttp2 === false ? {} : { http: serveHttp };
+    const grpc = await grpcServer(options.wire, { held, ...options.grpc, ...overHttp2 });
     return new ClientPort(options, grpc, http);
   }
 
@@ -70,7 +70,7 @@ export class ClientPort {
     return this.listenAt({ host, port }, { tls });
   }
 
-  /** Listens at one more place. Rejects if it is not available. */
+  /** Listens at one more address or Unix socket. Rejects if it is not available. */
   async listenAt(place: Place, { tls, takesPlain, serves }: Entrance): Promise<{ readonly port: number }> {
     const mux = new PortMux({
       grpc: (socket) => (serves === 'http' ? socket.destroy() : this.#grpc.accept(socket)),
@@ -87,8 +87,8 @@ export class ClientPort {
   }
 
   /**
-   * Takes no more connections, ends conversations, and finishes the calls under way within `graceMs`. The rest is cut
-   * off.
+   * Graceful shutdown: accepts no more connections, ends streams, and finishes the calls in flight within `graceMs`.
+   * The rest is aborted.
    */
   async close(graceMs: number): Promise<void> {
     await Promise.all(this.#muxes.map((mux) => mux.close()));

@@ -1,11 +1,11 @@
 /** The open connections of a server, and how to close them all within a time limit. */
 
 import type { Duplex } from 'node:stream';
+import { REAL_CLOCK } from '../clock/index.ts';
+import { Slices } from '../scheduler/index.ts';
 
 /** How long a client may read its last message before its connection is destroyed. */
 const LAST_MESSAGE_MS = 250;
-/** Connections that are destroyed in one event-loop iteration. */
-const DESTROYED_PER_ITERATION = 100;
 
 export class Connections {
   readonly #open = new Set<Duplex>();
@@ -57,10 +57,10 @@ export class Connections {
   }
 
   async #destroyAll(): Promise<void> {
-    let cut = 0;
+    const slices = new Slices(REAL_CLOCK);
     for (const connection of this.#open) {
       connection.destroy();
-      if (++cut % DESTROYED_PER_ITERATION === 0) await new Promise((resolve) => setImmediate(resolve));
+      if (slices.isOver) await slices.next();
     }
   }
 }

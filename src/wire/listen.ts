@@ -48,6 +48,7 @@ export async function holdPort(host: string): Promise<{ readonly port: number; r
  * Removes the socket file of a process that was killed. It stays if a server listens there, or if it is not a socket.
  */
 async function removeLeftOver(path: string): Promise<void> {
+  // If the path cannot be examined, listen() reports why.
   const isSocket = await lstat(path).then(
     (state) => state.isSocket(),
     () => false,

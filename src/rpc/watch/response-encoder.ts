@@ -99,10 +99,8 @@ export class ResponseEncoder {
     CACHED_BODIES_MAX,
     CACHED_BODY_BYTES_MAX,
   );
-  /** By the number of the list, prev_kv and the position. */
+  /** By the id of the list, prev_kv and the position. */
   readonly #chunks = new Recent<string, EncodedChunk>(CACHED_CHUNKS_MAX, CACHED_CHUNK_BYTES_MAX);
-  readonly #listNumbers = new WeakMap<EventList, number>();
-  #lists = 0;
   /** The batches of history that have been encoded for one watcher. */
   readonly #histories = new WeakSet<EventList>();
   readonly #from: HeaderSource;
@@ -144,8 +142,7 @@ export class ResponseEncoder {
 
   /** The events of the chunk at a position, as fields of a WatchResponse. */
   chunk(list: EventList, position: number, prevKv: boolean): EncodedChunk {
-    if (!this.#listNumbers.has(list)) this.#listNumbers.set(list, this.#lists++);
-    const key = `${this.#listNumbers.get(list)} ${prevKv} ${position}`;
+    const key = `${list.id} ${prevKv} ${position}`;
     const cached = this.#chunks.get(key);
     if (cached !== undefined) return cached;
     const { events, next } = list.chunk(position, prevKv);

@@ -9,10 +9,9 @@ import { present } from '../../base/index.ts';
 import { Connections } from '../connections.ts';
 import { HeldBytes, type Holder } from '../held-bytes.ts';
 import { HttpAccess } from './access.ts';
-import { cleanPath, redirect } from './clean-path.ts';
 import { compressed } from './compressed.ts';
 import { type ExchangeHandler, NodeExchange, splitUrl } from './exchange.ts';
-import { type HttpResponse, type HttpRoutes, plainError } from './route.ts';
+import { cleanPath, type HttpResponse, type HttpRoutes, plainError, redirect } from './route.ts';
 
 /** An import of node:http would also load Node's WebSocket client from release 22 on: 90 ms and 3 MB. */
 const { createServer } = process.getBuiltinModule('node:http');

@@ -7,7 +7,9 @@
  * client that announces much and sends little costs little.
  */
 
-import type { Bytes } from '../../base/index.ts';
+import { gunzipSync } from 'node:zlib';
+import { type Bytes, Status } from '../../base/index.ts';
+import type { CallStatus } from '../port.ts';
 import { readUint32 } from './frame.ts';
 import { PREFIX_BYTES } from './send-queue.ts';
 
@@ -116,3 +118,20 @@ export class MessageReader {
 }
 
 const EMPTY: Buffer = Buffer.alloc(0);
+
+/**
+ * Decompresses a message, or returns the status if that fails. `bytesMax` bounds its size, and so the time that this
+ * takes. Only gzip is accepted. Nothing is sent compressed: stored data rarely shrinks enough to be worth the time.
+ */
+export function inflated(message: Bytes, isGzip: boolean, bytesMax: number): Bytes | CallStatus {
+  if (!isGzip) return { code: Status.internal, message: 'grpc: compressed flag set with identity or empty encoding' };
+  try {
+    return gunzipSync(message, { maxOutputLength: Math.max(bytesMax, 1) });
+  } catch (error) {
+    if (error instanceof RangeError) {
+      const text = `grpc: received message after decompression larger than max ${bytesMax}`;
+      return { code: Status.resourceExhausted, message: text };
+    }
+    return { code: Status.internal, message: 'grpc: failed to decompress the received message' };
+  }
+}
