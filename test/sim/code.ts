@@ -10,7 +10,7 @@
  * The seed draws which of them a simulation uses.
  */
 
-import { boot } from '../../src/node/index.ts';
+import { boot, runWithRejoin } from '../../src/node/index.ts';
 import * as replica from '../../src/replica/index.ts';
 import * as rpc from '../../src/rpc/index.ts';
 import { openDataDirectory } from '../../src/storage/index.ts';
@@ -21,6 +21,7 @@ import { type Patch, plant } from './plant.ts';
 /** The doors that a simulation goes in by. */
 export interface SimulatedCode {
   readonly boot: typeof boot;
+  readonly runWithRejoin: typeof runWithRejoin;
   readonly openDataDirectory: typeof openDataDirectory;
   /** The code of replicas. */
   readonly replica: typeof replica;
@@ -71,7 +72,7 @@ const NARROWED: readonly Patch[] = [
   narrowed('node/propose/proposal-queue.ts', 'BATCH_ENTRIES_MAX = 512', 'BATCH_ENTRIES_MAX = 3'),
 ];
 
-const WIDE: SimulatedCode = { boot, openDataDirectory, replica, rpc, callStatusOf };
+const WIDE: SimulatedCode = { boot, runWithRejoin, openDataDirectory, replica, rpc, callStatusOf };
 
 /** Both codes, with the mutant in each if there is one. */
 export async function codesOf(mutant?: Mutant): Promise<Codes> {

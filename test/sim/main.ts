@@ -7,6 +7,7 @@
  *     --mutant NAME   of code that is broken on purpose (mutants.ts)
  *     --mutants NAME,NAME | all    whether each of these is still found, by which seed, and what was seen
  *     --trace         everything that happened, not only the end of a simulation that failed
+ *     --like N        with --seeds or --minutes: only seeds of the same kind as N (5: disks are lost with --auto-rejoin)
  *     --no-faults     nothing goes wrong
  */
 
@@ -15,11 +16,12 @@ import { minutesOf, parsedOrUsage, wholeNumber } from '../../cluster/process/ind
 import { campaign, firstFinding } from './campaign.ts';
 import { MUTANTS, mutantOf } from './mutants.ts';
 import type { Report } from './protocol.ts';
+import { isLike } from './settings.ts';
 
 const SEEDS_MAX = 300;
 const { log } = console;
 
-const USAGE = `npm run sim -- --seed N | --seeds A..B | --minutes M | --mutants all    [--mutant NAME] [--trace] [--no-faults]
+const USAGE = `npm run sim -- --seed N | --seeds A..B | --minutes M | --mutants all    [--like N] [--mutant NAME] [--trace] [--no-faults]
 `;
 
 const { values } = parsedOrUsage(
@@ -28,6 +30,7 @@ const { values } = parsedOrUsage(
       options: {
         seed: { type: 'string' },
         seeds: { type: 'string' },
+        like: { type: 'string' },
         minutes: { type: 'string' },
         mutant: { type: 'string' },
         mutants: { type: 'string' },
@@ -51,7 +54,8 @@ function wanted(): { readonly from: number; readonly to: number; readonly until:
 }
 
 function* range(from: number, to: number): Iterable<number> {
-  for (let seed = from; seed <= to; seed++) yield seed;
+  const like = values.like === undefined ? undefined : wholeNumber('--like', values.like);
+  for (let seed = from; seed <= to; seed++) if (like === undefined || isLike(seed, like)) yield seed;
 }
 
 function print({ seed, violation, lines }: Report): void {

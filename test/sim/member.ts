@@ -3,21 +3,12 @@
  * src/node, started by its own `boot`; everything it hears, sends and writes goes past somebody who looks at it.
  */
 
-import { below, type Logger, type Prng, SeededPrng } from '../../src/base/index.ts';
-import { type Entry, raftId } from '../../src/codec/index.ts';
-import type {
-  BootedNode,
-  ClusterMember,
-  DiskFailure,
-  Node,
-  NodeSettings,
-  PeerEndpoint,
-  PeerNetwork,
-} from '../../src/node/index.ts';
-import { NO_REPAIRS } from '../../src/node/index.ts';
+import { below, type Prng, SeededPrng } from '../../src/base/index.ts';
+import { type Entry, type PeerMembers, type RejoinRequest, raftId } from '../../src/codec/index.ts';
+import type { BootedNode, ClusterMember, DiskFailure, Node, PeerEndpoint, PeerNetwork } from '../../src/node/index.ts';
 import type { PeerAddress, PeerTransport } from '../../src/peer/index.ts';
 import { type Message } from '../../src/raft/index.ts';
-import { type DataDirectory } from '../../src/storage/index.ts';
+import { type DataDirectory, errorCode, hasWal } from '../../src/storage/index.ts';
 import { describeMessage } from '../support/describe-raft.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { type MemoryNetwork } from '../support/memory-network.ts';
@@ -28,11 +19,18 @@ import { ProcessClock } from './clock.ts';
 import type { SimulatedCode } from './code.ts';
 import type { LifeMarks, Look } from './consensus.ts';
 import { MemberLog } from './member-log.ts';
-import type { Settings } from './settings.ts';
+import { nodeSettings, type Settings } from './settings.ts';
 import { type DiskMood, SlowDisk, SlowTables } from './slow-disk.ts';
 import type { Trace } from './trace.ts';
 
 export const CLUSTER_ID = 0xc1n;
+
+const WAL_PATH = '/data/member/wal';
+
+/**
+ * The errors with which a member hands over to --auto-rejoin. By name, because their classes may be those of a copy.
+ */
+const DATA_ERRORS: readonly string[] = ['DataLostError', 'MemberRemovedError', 'WalCorruptError'];
 
 const CALM: DiskMood = {
   syncMsMax: 1,
@@ -72,6 +70,15 @@ export interface Birth {
   readonly peers: readonly PeerAddress[];
 }
 
+/** The process around a member that runs with --auto-rejoin (host.ts). */
+export interface Supervisor {
+  /** How often it has lost its data. */
+  readonly losses: number;
+  start(): void;
+  /** `error`: the member has found that its data cannot be used. Undefined: the whole process has ended. */
+  memberEnded(error: Error | undefined): void;
+}
+
 /** One run of the process. */
 export class Life {
   readonly member: SimulatedMember;
@@ -91,6 +98,7 @@ export class Life {
   /** The last entry of the newest snapshot that has come. */
   snapshot = 0;
   transport: PeerTransport | undefined;
+  endpoint: PeerEndpoint | undefined;
   readonly #onEnd: (() => void)[] = [];
 
   constructor(member: SimulatedMember, number: number, clock: ProcessClock) {
@@ -136,6 +144,8 @@ export class SimulatedMember {
   hasLeft = false;
   /** Its disk was emptied: it must end, each time that it is started, and be removed. */
   isEmptied = false;
+  isCorrupt = false;
+  supervisor: Supervisor | undefined;
   readonly #around: Surroundings;
   #birth: Birth;
   readonly #prng: Prng;
@@ -183,6 +193,41 @@ export class SimulatedMember {
     return members.some((member) => member.id === id) || this.#birth.peers.some((peer) => peer.id === raftId(id));
   }
 
+  /** Whether it has applied the entry in which the member with this id has published its name. */
+  knowsName(id: bigint | undefined): boolean {
+    return this.life?.node?.members().some((member) => member.id === id && member.name !== '') === true;
+  }
+
+  async hasLog(): Promise<boolean> {
+    try {
+      return await hasWal(this.#disk, WAL_PATH);
+    } catch (error) {
+      if (errorCode(error) === 'ENOENT') return false;
+      throw error;
+    }
+  }
+
+  /** Overwrites the beginning of each file of the log. The member must be down. */
+  async corruptLog(): Promise<void> {
+    this.#around.trace.note(`${this.name} gets a corrupt log`);
+    this.isCorrupt = true;
+    for (const name of await this.#disk.list(WAL_PATH)) {
+      const file = await this.#disk.open(`${WAL_PATH}/${name}`);
+      if ((await file.sizeBytes()) > 0) file.write(new Uint8Array(16).fill(0xff), 0);
+      await file.sync();
+      await file.close();
+    }
+  }
+
+  /** Its response to a rejoin request, as the peer port gives it. */
+  async judge(request: RejoinRequest): Promise<Omit<PeerMembers, 'clusterId'>> {
+    const { life } = this;
+    const endpoint = life?.endpoint;
+    if (life === undefined || endpoint === undefined) throw new Error('connection refused');
+    const verdict = await this.#responds(life, () => endpoint.rejoin(request));
+    return { verdict, members: endpoint.members() };
+  }
+
   /** No member is left that could tell it of its removal, so its operator ends it. */
   retire(): void {
     this.hasLeft = true;
@@ -190,6 +235,11 @@ export class SimulatedMember {
   }
 
   start(): void {
+    if (this.supervisor === undefined) this.boot();
+    else this.supervisor.start();
+  }
+
+  boot(): void {
     const { clock: world, settings, trace, stepped, failed } = this.#around;
     const clock = new ProcessClock(world, this.#prng, settings.busyOneIn, () => stepped(this));
     const life = new Life(this, ++this.lives, clock);
@@ -204,7 +254,7 @@ export class SimulatedMember {
         identity: { ...this.#names(), clusterId: CLUSTER_ID, memberId: this.id },
         settings: nodeSettings(settings),
         clock,
-        logger: loggerOf(trace, this.name, life),
+        logger: trace.logger(this.name, () => !life.isOver),
         observer: UNOBSERVED,
         open: (hears) => this.#open(life, hears),
         firstProposalId,
@@ -256,6 +306,7 @@ export class SimulatedMember {
     this.log = new MemberLog(this.#around.failed, this.#around.entered);
     this.#birth = birth;
     this.isEmptied = true;
+    this.isCorrupt = false;
   }
 
   pause(): void {
@@ -357,9 +408,10 @@ export class SimulatedMember {
         this.#around.stepped(this);
         return end.receiveSnapshot(message, chunks);
       },
-      answer: (question) => this.#answers(life, () => end.answer(question)),
+      answer: (question) => this.#responds(life, () => end.answer(question)),
     });
     life.transport = transport;
+    life.endpoint = end;
     return Promise.resolve({
       transport: {
         setPeers: (peers) => transport.setPeers(peers),
@@ -388,7 +440,7 @@ export class SimulatedMember {
     else hear();
   }
 
-  #answers(life: Life, answer: () => Promise<Uint8Array>): Promise<Uint8Array> {
+  #responds<T>(life: Life, answer: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#hears(life, () => void answer().then(resolve, reject));
     });
@@ -428,6 +480,9 @@ export class SimulatedMember {
   /** Only a disk that fails excuses the end of a member. */
   #diesOf(life: Life, error: unknown): void {
     if (life.isOver) return;
+    if ((this.supervisor?.losses ?? 0) > 0 && error instanceof Error && DATA_ERRORS.includes(error.name)) {
+      return this.#leave(`cannot use its data: ${error.name}`, error);
+    }
     // By its name: its class may be that of a copy of the code.
     if (this.isToGo && error instanceof Error && error.name === 'MemberRemovedError') {
       this.hasLeft = true;
@@ -444,8 +499,8 @@ export class SimulatedMember {
     else this.#leave(`cannot go on: ${text}`);
   }
 
-  #leave(how: string): void {
-    this.#end(how);
+  #leave(how: string, error?: Error): void {
+    this.#end(how, error);
     // The last turn may still try to write. It must not reach the disk that the next process uses.
     this.#disk = this.#disk.kill();
   }
@@ -457,7 +512,7 @@ export class SimulatedMember {
     this.#tables = this.#tables.crash(this.#prng);
   }
 
-  #end(how: string): void {
+  #end(how: string, error?: Error): void {
     const { life } = this;
     if (life === undefined) return;
     this.#around.trace.note(`${this.name} ${how}`);
@@ -465,6 +520,7 @@ export class SimulatedMember {
     this.life = undefined;
     life.end();
     this.#around.ended(life);
+    this.supervisor?.memberEnded(error);
   }
 
   #guard(check: () => void): void {
@@ -474,47 +530,4 @@ export class SimulatedMember {
       this.#around.failed(error);
     }
   }
-}
-
-function nodeSettings({ tickMs, electionTicks, checkpointEntries }: Settings): NodeSettings {
-  const electionMs = tickMs * electionTicks;
-  return {
-    quotaBytes: 0,
-    memory: { bytesMax: 0, heapBytesMax: 0, responseBytesMax: 2 ** 26 },
-    proposalTimeoutMs: 1000 + 2 * electionMs,
-    checkpointEntries,
-    compactionBatchKeysMax: 4,
-    compactionPauseMs: 10,
-    applyWarningMs: 1000,
-    autoCompaction: undefined,
-    corruptCheckMs: 0,
-    learnersMax: 2,
-    repair: NO_REPAIRS,
-    strictReconfigCheck: true,
-    transferMs: electionMs,
-    authTokenTtlMs: 300_000,
-  };
-}
-
-/** Records the member's log messages in the trace. */
-function loggerOf(trace: Trace, name: string, life: Life): Logger {
-  const say = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
-    if (!life.isOver) trace.note(() => `${name}   "${message}" ${describeFields(fields)}`, message);
-  };
-  const logger: Logger = {
-    debug: () => undefined,
-    info: say,
-    warn: say,
-    error: say,
-    fatal: say,
-    child: () => logger,
-    named: () => logger,
-  };
-  return logger;
-}
-
-function describeFields(fields: Readonly<Record<string, unknown>> = {}): string {
-  return Object.entries(fields)
-    .map(([name, value]) => `${name}=${value instanceof Error ? value.message : String(value)}`)
-    .join(' ');
 }

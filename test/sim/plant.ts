@@ -36,12 +36,12 @@ export async function plant(patches: readonly Patch[]): Promise<SimulatedCode> {
     }
     for (const patch of patches) replace(folder, patch);
     const load = async (door: string): Promise<unknown> => await import(pathToFileURL(join(folder, door)).href);
-    const { boot } = (await load('node/index.ts')) as SimulatedCode;
+    const { boot, runWithRejoin } = (await load('node/index.ts')) as SimulatedCode;
     const { openDataDirectory } = (await load('storage/index.ts')) as SimulatedCode;
     const { callStatusOf } = (await load('wire/index.ts')) as SimulatedCode;
     const rpc = (await load('rpc/index.ts')) as SimulatedCode['rpc'];
     const replica = (await load('replica/index.ts')) as SimulatedCode['replica'];
-    return { boot, openDataDirectory, callStatusOf, rpc, replica };
+    return { boot, runWithRejoin, openDataDirectory, callStatusOf, rpc, replica };
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -4,6 +4,7 @@
  */
 
 import { below, fraction, type Prng, pick } from '../../src/base/index.ts';
+import { NO_REPAIRS, type NodeSettings } from '../../src/node/index.ts';
 
 /** The faults and their weights. Each simulation multiplies each weight by a random factor, or leaves the fault out. */
 export const WEIGHTS = {
@@ -38,6 +39,8 @@ export interface Settings {
   readonly members: number;
   /** Whether a disk is emptied, once. */
   readonly emptiesDisk: boolean;
+  /** Whether members run with --auto-rejoin and lose disks (disk-loss.ts). No operator changes the membership then. */
+  readonly rejoins: boolean;
   /** In front of the cluster. */
   readonly replicas: number;
   /** In simulated time. */
@@ -70,13 +73,20 @@ const ABSENT_SHARE = 0.25;
 
 /** One seed in eight: not drawn, so that the others stay what they are. */
 const EMPTIES_DISK = { of: 8, at: 6 } as const;
+/** Another one in eight. */
+const REJOINS = { of: 8, at: 5 } as const;
+const MEMBERSHIP_FAULTS: readonly string[] = ['addMember', 'promote', 'removeMember'];
 /** One in four, not drawn either. */
 const HAS_REPLICA = { of: 4, at: 3 } as const;
 
-/** The first seeds that have a replica, or an emptied disk, exactly if this one has. */
+/** The kind of a seed depends on its remainder by this. */
+const PERIOD = 8;
+
+export const isLike = (seed: number, other: number): boolean => seed % PERIOD === other % PERIOD;
+
+/** The first seeds that have a replica, an emptied disk or rejoins exactly if this one has. */
 export function seedsLike(seed: number, count: number): number[] {
-  const period = Math.max(EMPTIES_DISK.of, HAS_REPLICA.of);
-  return Array.from({ length: count }, (_, i) => (seed % period) + period * i);
+  return Array.from({ length: count }, (_, i) => (seed % PERIOD) + PERIOD * i);
 }
 
 export interface SettingsOptions {
@@ -86,14 +96,17 @@ export interface SettingsOptions {
 
 export function settingsOf(prng: Prng, { seed, faults }: SettingsOptions): Settings {
   const some = (least: number, most: number): number => least + below(prng, most - least + 1);
+  const rejoins = faults && seed % REJOINS.of === REJOINS.at;
   const weights = new Map<Fault, number>();
   for (const [fault, weight] of Object.entries(WEIGHTS)) {
     const share = fraction(prng);
     const factor = 4 ** (fraction(prng) * 2 - 1);
+    if (rejoins && MEMBERSHIP_FAULTS.includes(fault)) continue;
     if (faults && share >= ABSENT_SHARE) weights.set(fault as Fault, weight * factor);
   }
   return {
-    members: pick(prng, [3, 3, 3, 3, 1, 2, 4, 5]),
+    members: pick(prng, rejoins ? [3, 3, 3, 4, 5, 5] : [3, 3, 3, 3, 1, 2, 4, 5]),
+    rejoins,
     emptiesDisk: faults && seed % EMPTIES_DISK.of === EMPTIES_DISK.at,
     replicas: seed % HAS_REPLICA.of === HAS_REPLICA.at ? 1 : 0,
     durationMs: some(3, 9) * 1000,
@@ -113,5 +126,25 @@ export function settingsOf(prng: Prng, { seed, faults }: SettingsOptions): Setti
     busyOneIn: pick(prng, [0, 0, 50, 10]),
     compactOneIn: pick(prng, [20, 60, 200, 600]),
     isNarrow: below(prng, 2) === 0,
+  };
+}
+
+export function nodeSettings({ tickMs, electionTicks, checkpointEntries, rejoins }: Settings): NodeSettings {
+  const electionMs = tickMs * electionTicks;
+  return {
+    quotaBytes: 0,
+    memory: { bytesMax: 0, heapBytesMax: 0, responseBytesMax: 2 ** 26 },
+    proposalTimeoutMs: 1000 + 2 * electionMs,
+    checkpointEntries,
+    compactionBatchKeysMax: 4,
+    compactionPauseMs: 10,
+    applyWarningMs: 1000,
+    autoCompaction: undefined,
+    corruptCheckMs: 0,
+    learnersMax: 2,
+    repair: { ...NO_REPAIRS, rejoin: rejoins },
+    strictReconfigCheck: true,
+    transferMs: electionMs,
+    authTokenTtlMs: 300_000,
   };
 }

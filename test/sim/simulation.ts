@@ -17,6 +17,7 @@ import { SimulatedClock } from '../support/simulated-clock.ts';
 import { Clients } from './clients.ts';
 import type { Codes } from './code.ts';
 import { Consensus } from './consensus.ts';
+import { DiskLoss } from './disk-loss.ts';
 import { History } from './history.ts';
 import { LeaseOwners } from './lease-owners.ts';
 import { type Birth, SimulatedMember, type Surroundings } from './member.ts';
@@ -83,6 +84,7 @@ export class Simulation {
   /** 'revision/compacted' -> the hash that all must have. */
   readonly #hashes = new Map<string, number>();
   #hashesCompared = 0;
+  #diskLoss: DiskLoss | undefined;
   #violation: unknown;
   #isHealed = false;
   #emptied = 0;
@@ -114,7 +116,10 @@ export class Simulation {
         if (look !== undefined && member.life !== undefined) this.#consensus.says(look, member.life.marks);
       },
       sent: (member, message) => this.#consensus.sent(member.log, message),
-      entered: (entry, termBefore) => this.#consensus.entered(entry, termBefore),
+      entered: (entry, termBefore) => {
+        this.#consensus.entered(entry, termBefore);
+        this.#diskLoss?.entered(entry);
+      },
       failed,
       ending: (member) => {
         const look = member.look();
@@ -165,6 +170,7 @@ export class Simulation {
       return { id: BigInt(i + 1), name: '', peerUrls: [`http://${name}:2380`], clientUrls: [], isLearner: false };
     });
     for (const [i, { id }] of firstMembers.entries()) this.#create({ id, firstMembers, peers: [] }, `m${i + 1}`);
+    if (this.#settings.rejoins) this.#beginDiskLoss();
     for (const member of this.#members) member.start();
     for (const replica of this.#replicas) {
       replica.start();
@@ -176,6 +182,23 @@ export class Simulation {
     this.#every(HASH_EVERY_MS, () => this.#compareHashes());
     if (this.#settings.emptiesDisk) this.#emptyDiskLater();
     if (this.#settings.weights.size > 0) this.#every(faultEveryMs, () => this.#isHealed || this.#nemesis.act());
+  }
+
+  #beginDiskLoss(): void {
+    this.#diskLoss = new DiskLoss({
+      around: this.#around,
+      prng: this.#newPrng(),
+      members: () => this.#members,
+      memberFor: (birth, former) => {
+        const known = this.#members.find(({ id }) => id === birth.id);
+        known?.emptyDisk(birth);
+        const member = known ?? this.#create(birth, former.name);
+        this.#logs.set(member.raftId, member.log);
+        for (const { raftId } of this.#members) this.#network.copyLinks(former.raftId, member.raftId, raftId);
+        return member;
+      },
+    });
+    this.#diskLoss.start();
   }
 
   /** Tries until it can be done. */
@@ -294,7 +317,8 @@ export class Simulation {
         now < from + HEALING_MS_MAX,
         () => `not of one mind ${HEALING_MS_MAX} ms after healing:\n${this.#describe()}`,
       );
-      this.#reconcile();
+      if (this.#diskLoss === undefined) this.#reconcile();
+      else this.#diskLoss.heal();
       this.#nemesis.restartDown();
       this.#watchers.hurry();
       if (this.#isOfOneMind()) return true;
@@ -324,6 +348,7 @@ export class Simulation {
     const wanted = this.#members.filter(({ isRemoved }) => !isRemoved);
     const isThere = (member: SimulatedMember): boolean => member.look()?.applied === this.#history.lastIndex;
     return (
+      this.#diskLoss?.isRepaired !== false &&
       this.#members.every(({ isRemoved, hasLeft }) => hasLeft || !isRemoved) &&
       wanted.every((member) => member.serving !== undefined && isThere(member)) &&
       this.#replicas.every((replica) => replica.hasAll(this.#history.revision, this.#history.compacted)) &&
@@ -370,6 +395,7 @@ export class Simulation {
       leaders: this.#consensus.leaders,
       members: this.#members.length,
       emptied: this.#emptied,
+      ...this.#diskLoss?.counts,
       lives: this.#members.reduce((sum, { lives }) => sum + lives, 0),
       writes: this.#clients.writes,
       acknowledged: this.#clients.acknowledgedWrites,

@@ -3,6 +3,8 @@
  * number are the same. A line is formatted only when it is read.
  */
 
+import type { Logger } from '../../src/base/index.ts';
+
 /** Lines kept unless all are. */
 const LINES_KEPT = 3000;
 
@@ -25,6 +27,23 @@ export class Trace {
     if (!this.#keepsAll && this.#lines.length > 2 * LINES_KEPT) this.#lines = this.#lines.slice(-LINES_KEPT);
   }
 
+  /** A logger that records the messages of a process while it runs. */
+  logger(name: string, isRunning: () => boolean): Logger {
+    const log = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
+      if (isRunning()) this.note(() => `${name}   "${message}" ${describeFields(fields)}`, message);
+    };
+    const logger: Logger = {
+      debug: () => undefined,
+      info: log,
+      warn: log,
+      error: log,
+      fatal: log,
+      child: () => logger,
+      named: () => logger,
+    };
+    return logger;
+  }
+
   get digest(): number {
     return this.#digest >>> 0;
   }
@@ -40,4 +59,10 @@ export class Trace {
   #mix(text: string): void {
     for (let i = 0; i < text.length; i++) this.#digest = Math.imul(this.#digest ^ text.charCodeAt(i), 0x01000193);
   }
+}
+
+function describeFields(fields: Readonly<Record<string, unknown>> = {}): string {
+  return Object.entries(fields)
+    .map(([name, value]) => `${name}=${value instanceof Error ? value.message : String(value)}`)
+    .join(' ');
 }

@@ -83,6 +83,21 @@ export class MemoryNetwork {
     if (link.state.isCut) this.#breakSnapshots((a, b) => (a === from && b === to) || (a === to && b === from));
   }
 
+  /** Gives the links between `id` and `other` the state of those between `like` and `other`. */
+  copyLinks(like: MemberId, id: MemberId, other: MemberId): void {
+    this.setLink(id, other, this.#link(like, other).state);
+    this.setLink(other, id, this.#link(other, like).state);
+  }
+
+  /** Calls `arrive` when a message on this link would arrive, whether or not its ends have joined. */
+  deliver(from: MemberId, to: MemberId, arrive: () => void): void {
+    const link = this.#link(from, to);
+    if (link.state.isCut || this.#happens(link.state.lossRate)) return;
+    this.#clock.after(this.#delayMs(link.state), () => {
+      if (!link.state.isCut) arrive();
+    });
+  }
+
   /** For MemoryPeers. */
   leave(id: MemberId): void {
     if (this.#members.delete(id)) {
