@@ -7,18 +7,24 @@
  *
  * `crc` is the CRC-32C of the data of all records so far, including this one. It forms a chain: a record that is
  * removed, changed, or left from an older use of the file breaks all that follow. A record of type `crc` adds nothing
- * to the chain and only repeats its value. There are two sorts. Without data it opens a file, with the value at the end
+ * to the chain and only repeats its value. There are two kinds. Without data it opens a file, with the value at the end
  * of the file before. With data it is a *seal*, which ends each group of records that were written together:
  *
- *     record record record seal | record seal | record record seal | 0 0 0 ...
- *     one write, one sync         one more      one more             not yet written
+ *     record record record seal | seal | record seal | seal | 0 0 0 | stale records of the file's earlier use
+ *     one write, one sync         after the sync
  *
- * The data of a seal is its own offset in the file (8 bytes, little-endian). It distinguishes a seal from look-alikes
- * in the users' data when a reader searches behind a corrupt record. The last seal of a file that has a successor also
- * has the sequence number of that file (8 more bytes).
+ * Every write ends with some zeros, which the next write overwrites. So a reader that stops at a zero length word, as
+ * etcd's does, never sees stale records. A seal's data are 8-byte little-endian numbers:
+ *
+ *     offset          its own offset in the file
+ *     synced offset   everything before this offset was on disk when the seal was written
+ *     segment tag     tells it from stale seals, and from look-alikes in users' data
+ *     next sequence   only in the last seal of a file that has a successor
+ *
+ * Seals of format 1 have no synced offset and no segment tag.
  */
 
-import { assert, type Bytes, EMPTY_BYTES } from '../base/index.ts';
+import { assert, type Bytes, EMPTY_BYTES, equalBytes } from '../base/index.ts';
 import { quickCrc32c } from './quick-crc32c.ts';
 import { ENTRY_HEAD_BYTES_MAX, type Entry, writeEntryHead } from './raft-entry.ts';
 import { StrictReader, varintBytes, writeVarint } from './strict.ts';
@@ -52,13 +58,36 @@ const LENGTH_WORD_BYTES = 8;
 /** The most that framing adds to a record's data: length word, type, CRC, the data's tag and length, padding. */
 const FRAME_BYTES_MAX = LENGTH_WORD_BYTES + 2 + (1 + 5) + (1 + 5) + (WAL_ALIGNMENT_BYTES - 1);
 
-const SEAL_DATA_BYTES = 8;
-const LAST_SEAL_DATA_BYTES = 16;
+const SEAL_FIELD_BYTES = 8;
+const SEAL_TAG_AT = 2 * SEAL_FIELD_BYTES;
+/** The least that precedes a record's data: length word, type, CRC, the data's tag and length. */
+const FRAME_HEAD_BYTES_MIN = LENGTH_WORD_BYTES + 2 + 2 + 2;
+/** The zeros after each write. They reach beyond the next seal, so that it needs none of its own on disk. */
+const TERMINATOR_BYTES = 64;
 
 /** The most bytes that a record, an entry and a seal take in the file. */
 export const walRecordBytesMax = (dataBytes: number): number => FRAME_BYTES_MAX + dataBytes;
 export const walEntryBytesMax = (entry: Entry): number => FRAME_BYTES_MAX + ENTRY_HEAD_BYTES_MAX + entry.data.length;
-export const WAL_SEAL_BYTES_MAX: number = FRAME_BYTES_MAX + LAST_SEAL_DATA_BYTES;
+export const WAL_SEAL_BYTES_MAX: number = FRAME_BYTES_MAX + 4 * SEAL_FIELD_BYTES + TERMINATOR_BYTES;
+
+/**
+ * Identifies one use of a file. Users cannot predict `openingCrc`, the chain's value where the segment begins. So a
+ * value that they stored during an earlier use of the file cannot pass for a seal.
+ */
+export function walSegmentTag(sequence: number, openingCrc: number): Bytes {
+  const tag = Buffer.alloc(SEAL_FIELD_BYTES);
+  tag.writeUInt32LE((sequence + 1) % 2 ** 32);
+  tag.writeUInt32LE(openingCrc, 4);
+  return tag;
+}
+
+/** Where the next group goes in a segment. */
+export interface WalPosition {
+  readonly tag: Bytes;
+  readonly offset: number;
+  /** Everything before this offset is on disk. */
+  readonly syncedOffset: number;
+}
 
 const TWO_32 = 0x1_0000_0000;
 /** The first size of a group's buffer. */
@@ -70,6 +99,7 @@ const BUFFER_BYTES_KEPT_MAX = 16 * 1024 * 1024;
 export class WalRecordWriter {
   #bytes: Bytes = new Uint8Array(BUFFER_BYTES_MIN);
   #length = 0;
+  #terminatorBytes = 0;
   #crc = 0;
   readonly #entryHead: Bytes = new Uint8Array(ENTRY_HEAD_BYTES_MAX);
 
@@ -80,6 +110,7 @@ export class WalRecordWriter {
       this.#bytes = new Uint8Array(Math.max(bytesMax, BUFFER_BYTES_MIN));
     }
     this.#length = 0;
+    this.#terminatorBytes = 0;
     this.#crc = crc;
   }
 
@@ -88,9 +119,14 @@ export class WalRecordWriter {
     return this.#crc;
   }
 
-  /** The group so far: a view of the buffer, valid until the next one begins. */
+  /** The bytes of the group's records. The next group begins this far behind it. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /** The bytes to write, with the zeros behind the seal. A view of the buffer, valid until the next group begins. */
   get written(): Bytes {
-    return this.#bytes.subarray(0, this.#length);
+    return this.#bytes.subarray(0, this.#length + this.#terminatorBytes);
   }
 
   /** Adds an entry. Its data is copied once. */
@@ -117,17 +153,19 @@ export class WalRecordWriter {
     this.#pad(this.#frame('crc', 0));
   }
 
-  /**
-   * Ends the group. `groupOffset`: where the group will begin in the file. `nextSequence`: set for the last group of a
-   * file.
-   */
-  seal(groupOffset: number, nextSequence?: number): void {
-    const offset = groupOffset + this.#length;
-    const dataBytes = nextSequence === undefined ? SEAL_DATA_BYTES : LAST_SEAL_DATA_BYTES;
+  /** Ends a group that will be written at `position`. `nextSequence` is set for the last group of a file. */
+  seal(position: WalPosition, nextSequence?: number): void {
+    const bytes = this.#bytes;
+    const dataBytes = (nextSequence === undefined ? 3 : 4) * SEAL_FIELD_BYTES;
     const at = this.#frame('crc', dataBytes);
-    writeUint64(this.#bytes, at, offset);
-    if (nextSequence !== undefined) writeUint64(this.#bytes, at + SEAL_DATA_BYTES, nextSequence);
+    writeUint64(bytes, at, position.offset + this.#length);
+    writeUint64(bytes, at + SEAL_FIELD_BYTES, position.syncedOffset);
+    bytes.set(position.tag, at + SEAL_TAG_AT);
+    if (nextSequence !== undefined) writeUint64(bytes, at + 3 * SEAL_FIELD_BYTES, nextSequence);
     this.#pad(at + dataBytes);
+    assert(this.#length + TERMINATOR_BYTES <= bytes.length, 'a group outgrew its bound');
+    bytes.fill(0, this.#length, this.#length + TERMINATOR_BYTES);
+    this.#terminatorBytes = TERMINATOR_BYTES;
   }
 
   /** Writes the length word, type, CRC and the data's length. Returns the offset of the data. */
@@ -156,7 +194,7 @@ export class WalRecordWriter {
   }
 }
 
-/** What is at a place in a file. */
+/** What is at an offset of a file. */
 export type WalRead =
   | {
       readonly kind: 'record';
@@ -204,25 +242,43 @@ function bad(reason: string, end: number): WalRead {
 export interface WalSeal {
   readonly offset: number;
   readonly end: number;
+  /** Everything before this offset was on disk when the seal was written. Undefined in a seal of format 1. */
+  readonly syncedOffset: number | undefined;
   /** In the last seal of a file: the sequence number of the next file. */
   readonly nextSequence: number | undefined;
 }
 
-/** Decodes `record`, found at `offset`, as a seal. Undefined if it is not one, or if it belongs to another place. */
-export function sealAt(offset: number, record: WalRead): WalSeal | undefined {
+/** Decodes `record`, found at `offset`. Undefined if it is not a seal, or belongs to another offset or segment. */
+export function sealAt(offset: number, record: WalRead, tag: Bytes): WalSeal | undefined {
   if (record.kind !== 'record' || record.type !== 'crc') return undefined;
   const { data, end } = record;
-  if (data.length !== SEAL_DATA_BYTES && data.length !== LAST_SEAL_DATA_BYTES) return undefined;
-  if (readUint64(data, 0, 8) !== offset) return undefined;
-  const nextSequence = data.length === LAST_SEAL_DATA_BYTES ? readUint64(data, SEAL_DATA_BYTES, 8) : undefined;
-  return { offset, end, nextSequence };
+  const fields = data.length / SEAL_FIELD_BYTES;
+  const field = (at: number): number | undefined =>
+    at < fields ? readUint64(data, at * SEAL_FIELD_BYTES, SEAL_FIELD_BYTES) : undefined;
+  if (!Number.isInteger(fields) || fields > 4 || field(0) !== offset) return undefined;
+  if (fields <= 2) return { offset, end, syncedOffset: undefined, nextSequence: field(1) };
+  const syncedOffset = readUint64(data, SEAL_FIELD_BYTES, SEAL_FIELD_BYTES);
+  const isOwn = equalBytes(data.subarray(SEAL_TAG_AT, SEAL_TAG_AT + SEAL_FIELD_BYTES), tag);
+  return isOwn && syncedOffset <= offset ? { offset, end, syncedOffset, nextSequence: field(3) } : undefined;
 }
 
-/** The first seal at or after `from` (a multiple of 8), whatever is corrupt in between. */
-export function findSeal(file: Bytes, from: number): WalSeal | undefined {
+/** The seals with this tag at or after `from`, whatever lies between them. */
+export function* taggedSeals(file: Bytes, from: number, tag: Bytes): Iterable<WalSeal> {
+  const buffer = Buffer.from(file.buffer, file.byteOffset, file.length);
+  const tagAtMin = FRAME_HEAD_BYTES_MIN + SEAL_TAG_AT;
+  for (let found = buffer.indexOf(tag, from + tagAtMin); found >= 0; found = buffer.indexOf(tag, found + 1)) {
+    // The CRC before the tag takes up to four bytes more.
+    const offset = found - tagAtMin - ((found - tagAtMin) % WAL_ALIGNMENT_BYTES);
+    const seal = sealAt(offset, readWalRecord(file, offset), tag);
+    if (seal?.syncedOffset !== undefined) yield seal;
+  }
+}
+
+/** The first seal of either format at or after `from`, a multiple of 8. Much slower than taggedSeals. */
+export function findSeal(file: Bytes, from: number, tag: Bytes): WalSeal | undefined {
   for (let at = from; at + LENGTH_WORD_BYTES + 4 <= file.length; at += WAL_ALIGNMENT_BYTES) {
     if (file[at + LENGTH_WORD_BYTES] !== FIELD_TYPE || file[at + LENGTH_WORD_BYTES + 1] !== TYPE_NUMBERS.crc) continue;
-    const seal = sealAt(at, readWalRecord(file, at));
+    const seal = sealAt(at, readWalRecord(file, at), tag);
     if (seal !== undefined) return seal;
   }
   return undefined;

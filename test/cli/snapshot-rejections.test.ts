@@ -111,7 +111,7 @@ test('of two restores into one directory, one is rejected and leaves the other a
   await withSample(SAMPLES[0][1], async (file, directory) => {
     const ends = await Promise.allSettled([restore(file, directory), restore(file, directory)]);
     expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
-    expect(await readFile(join(directory, 'member/FORMAT'), 'utf8')).toBe('watchraft 1\n');
+    expect(await readFile(join(directory, 'member/FORMAT'), 'utf8')).toBe('watchraft 2\n');
   });
 });
 

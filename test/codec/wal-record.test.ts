@@ -12,6 +12,8 @@ import {
   findSeal,
   readWalRecord,
   sealAt,
+  taggedSeals,
+  walSegmentTag,
   WalRecordWriter,
   walEntryBytesMax,
   writeEntryHead,
@@ -40,7 +42,7 @@ test('the framing is etcd’s: length word, record, padding', () => {
   writer.opening();
   writer.record('metadata', encodeWalMetadata({ nodeId: 1n, clusterId: 2n }));
   writer.entry({ type: 'normal', term: 1, index: 2, data: Uint8Array.of(0x61) });
-  writer.seal(0x100);
+  writer.seal({ tag: walSegmentTag(6, 0xaabbccdd), offset: 0x100, syncedOffset: 0xd0 });
   // Each record's bytes by protobufjs; the lengths and paddings counted by hand.
   const metadata = Uint8Array.of(8, 1, 16, 2);
   const entry = Uint8Array.of(8, 0, 16, 1, 24, 2, 0x22, 1, 0x61);
@@ -48,11 +50,13 @@ test('the framing is etcd’s: length word, record, padding', () => {
   const crc2 = crc32c(entry, crc1);
   const record = (type: number, crc: number, data?: Uint8Array): string =>
     hex(walpb.Record.encode({ type, crc, ...(data === undefined ? {} : { data }) }).finish());
+  const seal = ['4801000000000000', 'd000000000000000', '07000000ddccbbaa'];
   const expected = [
     ['0400000000000084', '08041000', '00000000'],
     ['0e00000000000082', record(1, crc1, metadata), '0000'],
     ['1300000000000085', record(2, crc2, entry), '0000000000'],
-    ['1200000000000086', record(4, crc2, Uint8Array.of(0x48, 1, 0, 0, 0, 0, 0, 0)), '000000000000'],
+    ['2200000000000086', record(4, crc2, Buffer.from(seal.join(''), 'hex')), '000000000000'],
+    ['00'.repeat(64)],
   ];
   expect(hex(writer.written)).toBe(expected.flat().join(''));
   expect(writer.crc).toBe(crc2);
@@ -149,18 +153,22 @@ test('an incomplete or invalid record is bad; zeros are unwritten space', () => 
   }
 });
 
-test('a seal holds only at its own offset', () => {
+test.each([5, 2 ** 14, 2 ** 32 - 1])('a seal with CRC %d is valid only at its offset and in its segment', (crc) => {
+  const tag = walSegmentTag(3, 77);
   const writer = new WalRecordWriter();
-  writer.begin(5, 1000);
-  writer.seal(64, 9);
+  writer.begin(crc, 1000);
+  writer.seal({ tag, offset: 64, syncedOffset: 16 }, 9);
   const file = new Uint8Array(256);
   file.set(writer.written, 64);
-  const end = 64 + writer.written.length;
-  expect(sealAt(64, readWalRecord(file, 64))).toEqual({ offset: 64, end, nextSequence: 9 });
-  expect(findSeal(file, 0)).toEqual({ offset: 64, end, nextSequence: 9 });
-  expect(findSeal(file, 72)).toBeUndefined();
-  file.copyWithin(128, 64, end);
-  file.fill(0, 64, end);
+  const seal = { offset: 64, end: 64 + writer.length, syncedOffset: 16, nextSequence: 9 };
+  expect(sealAt(64, readWalRecord(file, 64), tag)).toEqual(seal);
+  expect(findSeal(file, 0, tag)).toEqual(seal);
+  expect([...taggedSeals(file, 64, tag)]).toEqual([seal]);
+  expect([...taggedSeals(file, 72, tag)]).toEqual([]);
+  expect(findSeal(file, 0, walSegmentTag(2, 77))).toBeUndefined();
+  expect(findSeal(file, 0, walSegmentTag(3, 78))).toBeUndefined();
+  file.copyWithin(128, 64, seal.end);
+  file.fill(0, 64, seal.end);
   expect(readWalRecord(file, 128).kind).toBe('record');
-  expect(findSeal(file, 0)).toBeUndefined();
+  expect([...taggedSeals(file, 0, tag)]).toEqual([]);
 });

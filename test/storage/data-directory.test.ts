@@ -159,7 +159,7 @@ test("other programs' files are not touched", async () => {
   });
   await withTemporaryDirectory(async (path) => {
     await used(path);
-    await writeFile(`${path}/member/FORMAT`, 'watchraft 2\n');
+    await writeFile(`${path}/member/FORMAT`, 'watchraft 3\n');
     await expect(open(path)).rejects.toThrow('another version');
   });
 });

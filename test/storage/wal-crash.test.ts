@@ -161,11 +161,21 @@ async function recover(life: Life, what: string): Promise<void> {
   life.revive(found, kept);
 }
 
+/** Recycles some segments, so that the steps write over stale records. */
+async function age(life: Life): Promise<void> {
+  for (let round = 0; round < 12; round++) {
+    for (let group = 0; group < 3; group++) await life.append();
+    await life.mark();
+    await life.wal.release(life.lastIndex);
+  }
+}
+
 async function live(steps: readonly number[], seed: number): Promise<Life> {
   const disk = new MemoryDisk();
   await disk.makeDirectory('/d');
   const options = { segmentBytes: SEGMENT_BYTES };
   const life = new Life(disk, await Wal.create(disk, '/d', METADATA, options), new SeededPrng(seed));
+  if (seed % 2 === 0) await age(life);
   const pending: Promise<void>[] = [];
   for (const [at, step] of steps.entries()) {
     if (step < 60) pending.push(life.append());
@@ -201,8 +211,8 @@ test('after any crash the log has everything that was acknowledged', async () =>
   );
 });
 
-test('damage to a closed log is rejected, or has no effect', async () => {
-  let refused = 0;
+test('corruption of a closed log is rejected, or has no effect', async () => {
+  let rejected = 0;
   await fc.assert(
     fc.asyncProperty(work, fc.nat(), async (steps, seed) => {
       const life = await live(steps, seed);
@@ -213,7 +223,7 @@ test('damage to a closed log is rejected, or has no effect', async () => {
         const files = (await disk.list('/d')).filter((name) => name.endsWith('.wal'));
         const bytes = disk.bytesOf(`/d/${present(files[below(life.random, files.length)], 'a file')}`);
         const at = below(life.random, bytes.length);
-        // No longer than a seal: of two seals at the end one is left. More cannot be told from a tear (wal-end.ts).
+        // No longer than a seal: of the two seals at the end one is left. More cannot be told from a tear (wal-end.ts).
         const length = 1 + below(life.random, 32);
         for (let byte = at; byte < Math.min(bytes.length, at + length); byte++) {
           bytes[byte] = (bytes[byte] ?? 0) ^ (1 + below(life.random, 255));
@@ -222,11 +232,11 @@ test('damage to a closed log is rejected, or has no effect', async () => {
           expect(stateOf(await Wal.open(disk, '/d', { segmentBytes: SEGMENT_BYTES }))).toBe(intact);
         } catch (error) {
           if (!(error instanceof WalCorruptError)) throw error;
-          refused++;
+          rejected++;
         }
       }
     }),
     { seed: SEED, numRuns: RUNS / 3 },
   );
-  expect(refused).toBeGreaterThan(RUNS / 3);
+  expect(rejected).toBeGreaterThan(RUNS / 3);
 });

@@ -1,23 +1,21 @@
-/**
- * Every byte of a log is corrupt once: it is rejected, or nothing of it is lost. And what each kind of end is taken
- * for.
- */
+/** Corrupts every byte of a log once, and checks how each kind of end is classified. */
 
 import { beforeAll, describe, expect, test } from 'vitest';
 import { present } from '../../src/base/index.ts';
 import {
   encodeHardState,
   encodeWalMetadata,
-  findSeal,
   readWalRecord,
-  sealAt,
+  taggedSeals,
+  type WalSeal,
+  walSegmentTag,
   WalRecordWriter,
 } from '../../src/codec/index.ts';
 import { Wal, WalCorruptError } from '../../src/storage/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { entries, entry, hardState, indexesOf, METADATA, stateOf } from '../support/wal-entry.ts';
 
-const OPTIONS = { segmentBytes: 2048 };
+const OPTIONS = { segmentBytes: 2560 };
 
 /** Three files, groups of one and of several records, marks, truncation, and an entry over several sectors. */
 async function smallLog(): Promise<MemoryDisk> {
@@ -65,7 +63,7 @@ describe('a byte is corrupt', () => {
     ['all its bits are', () => 0xff],
     ['one of its bits is', (at) => 1 << (at % 8)],
     ['another of its bits is', (at) => 1 << ((at + 3) % 8)],
-  ])('%s flipped: refused, or nothing is lost', async (_, maskOf) => {
+  ])('%s flipped: rejected, or nothing is lost', async (_, maskOf) => {
     const counts = { damaged: 0, intact: 0, cut: 0 };
     for (const file of await filesOf(disk)) {
       for (let at = 0; at < disk.bytesOf(file).length; at++) {
@@ -88,11 +86,11 @@ describe('a byte is corrupt', () => {
     expect(counts.cut).toBeGreaterThan(0);
   });
 
-  test('the error names the place and the remedy', async () => {
+  test('the error names the offset and the remedy', async () => {
     const file = present((await filesOf(disk))[1], 'the second file');
     const copy = disk.copy();
     const bytes = copy.bytesOf(file);
-    const seal = present(findSeal(bytes, 0), 'the first seal');
+    const seal = present(sealsOf(bytes, file)[0], 'the first seal');
     bytes[seal.end + 12] = (bytes[seal.end + 12] ?? 0) ^ 1;
     const error: unknown = await Wal.open(copy, '/d', OPTIONS).catch((failure: unknown) => failure);
     expect(error).toBeInstanceOf(WalCorruptError);
@@ -104,16 +102,28 @@ describe('a byte is corrupt', () => {
   });
 });
 
-function lastSealEnd(bytes: Uint8Array): number {
-  let last = 0;
-  for (let seal = findSeal(bytes, 0); seal !== undefined; seal = findSeal(bytes, seal.end)) last = seal.end;
-  return last;
+function sealsOf(bytes: Uint8Array, path: string): readonly WalSeal[] {
+  const opening = readWalRecord(bytes, 0);
+  const sequence = Number.parseInt(path.slice('/d/'.length, '/d/'.length + 16), 16);
+  return [...taggedSeals(bytes, 0, walSegmentTag(sequence, opening.kind === 'record' ? opening.crc : 0))];
 }
 
-describe('the end of the log', () => {
-  const path = '/d/0000000000000000-0000000000000000.wal';
-  const large = { segmentBytes: 8192 };
+const large = { segmentBytes: 8192 };
+
+/** A segment with another sequence number, full of records and seals. */
+async function staleSegment(): Promise<Uint8Array> {
+  const disk = new MemoryDisk();
+  await disk.makeDirectory('/d');
+  const wal = await Wal.create(disk, '/d', METADATA, large);
+  while ((await filesOf(disk)).length < 3) await wal.append([entry(wal.lastIndex + 1, 7, 100)]);
+  return disk.bytesOf(present((await filesOf(disk))[1], 'the second file'));
+}
+
+describe.each(['new', 'recycled'])('the end of a %s segment', (kind) => {
+  let path: string;
   let disk: MemoryDisk;
+  /** The file before the last group was written. */
+  let old: Uint8Array;
   /** Where the last group begins and ends, its seal included. */
   let begin: number;
   let end: number;
@@ -124,21 +134,31 @@ describe('the end of the log', () => {
     await disk.makeDirectory('/d');
     const wal = await Wal.create(disk, '/d', METADATA, large);
     await wal.append(entries(1, 3));
-    begin = lastSealEnd(disk.bytesOf(path));
+    path = present((await filesOf(disk)).at(-1), 'the last file');
+    begin = present(sealsOf(disk.bytesOf(path), path).at(-1), 'a seal').end;
+    if (kind === 'recycled') disk.bytesOf(path).set((await staleSegment()).subarray(begin + 64), begin + 64);
+    old = disk.bytesOf(path).slice();
     await wal.append(entries(4, 6, 1, 1000));
-    end = lastSealEnd(disk.bytesOf(path));
+    end = present(sealsOf(disk.bytesOf(path), path).at(-2), 'a seal').end;
     expect(end - begin).toBeGreaterThan(3000);
   });
 
-  const zeroed = (from: number, to: number): MemoryDisk => {
+  /** A power failure during the last group's sync: these bytes were not written, nor anything behind the group. */
+  const torn = (from: number, to: number): MemoryDisk => {
     const copy = disk.copy();
-    copy.bytesOf(path).fill(0, from, to);
+    copy.bytesOf(path).set(old.subarray(from, to), from);
+    copy.bytesOf(path).fill(0, end, end + 64);
     return copy;
   };
 
-  test('a torn last group is cut off, and everything before it stays', async () => {
+  test('an intact end is clean', async () => {
+    const found = await Wal.open(disk.copy(), '/d', large);
+    expect([indexesOf(found), found.cut]).toEqual(['1..6', undefined]);
+  });
+
+  test('a torn last group is truncated, and everything before it stays', async () => {
     for (let tear = begin; tear < end; tear += 3) {
-      const copy = zeroed(tear, end);
+      const copy = torn(tear, end);
       const found = await Wal.open(copy, '/d', large);
       // Some of the group's whole records may have come through; nothing was said of them.
       expect(indexesOf(found), `torn at ${tear}`).toMatch(/^1\.\.[3456]$/);
@@ -152,36 +172,33 @@ describe('the end of the log', () => {
 
   test('any unwritten sector of the last group is a torn write', async () => {
     for (let sector = Math.ceil(begin / 512) * 512; sector < end; sector += 512) {
-      const found = await Wal.open(zeroed(sector, Math.min(end, sector + 512)), '/d', large);
+      const found = await Wal.open(torn(sector, Math.min(end, sector + 512)), '/d', large);
       expect(found.cut, `sector at ${sector}`).toBeDefined();
       expect(indexesOf(found)).toMatch(/^1\.\.[3456]$/);
     }
     // The one that it shares with the group before, from where it begins.
-    const found = await Wal.open(zeroed(begin, Math.ceil(begin / 512) * 512), '/d', large);
+    const found = await Wal.open(torn(begin, Math.ceil(begin / 512) * 512), '/d', large);
     expect(indexesOf(found)).toBe('1..3');
   });
 
-  test('the same state is damage if another group follows', async () => {
-    for (let sector = Math.ceil(begin / 512) * 512; sector + 512 <= end - 64; sector += 512) {
+  test('once the group is acknowledged, the same state is corruption', async () => {
+    for (let sector = Math.ceil(begin / 512) * 512; sector + 512 <= end; sector += 512) {
       const copy = disk.copy();
-      const before = await Wal.open(copy, '/d', large);
-      await before.wal.append([entry(7)]);
-      copy.bytesOf(path).fill(0, sector, sector + 512);
+      copy.bytesOf(path).set(old.subarray(sector, sector + 512), sector);
       await expect(Wal.open(copy, '/d', large), `sector at ${sector}`).rejects.toThrow('written later follow');
     }
   });
 
-  test('after a clean close it is damage, too, because the seal shows that the last group was synced', async () => {
+  test("a later group reveals corruption, even if the group's own seals are lost", async () => {
     const copy = disk.copy();
-    await (await Wal.open(copy, '/d', large)).wal.close();
-    const sector = Math.ceil(begin / 512) * 512;
-    copy.bytesOf(path).fill(0, sector, sector + 512);
-    await expect(Wal.open(copy, '/d', large)).rejects.toThrow(WalCorruptError);
+    await (await Wal.open(copy, '/d', large)).wal.append([entry(7)]);
+    copy.bytesOf(path).fill(0, begin, end + 96);
+    await expect(Wal.open(copy, '/d', large)).rejects.toThrow('written later follow');
   });
 
   test('data behind the cut never reappears', async () => {
     // The first sector of the group is lost, the rest of it is there.
-    const copy = zeroed(begin, Math.ceil(begin / 512) * 512);
+    const copy = torn(begin, Math.ceil(begin / 512) * 512);
     const found = await Wal.open(copy, '/d', large);
     expect(found.cut).toEqual({ file: path, offset: begin, bytes: expect.any(Number), reason: expect.any(String) });
     expect(
@@ -201,25 +218,11 @@ describe('the end of the log', () => {
     writer.record('metadata', encodeWalMetadata(METADATA));
     for (const each of entries(1, 3)) writer.entry(each);
     writer.record('hardState', encodeHardState(hardState(1, 4)));
-    writer.seal(0);
+    writer.seal({ tag: walSegmentTag(0, 0), offset: 0, syncedOffset: 0 });
     const copy = new MemoryDisk();
     await copy.makeDirectory('/d');
     const file = await copy.create(path);
     file.write(writer.written, 0);
     await expect(Wal.open(copy, '/d', OPTIONS)).rejects.toThrow('ends with entry 3, but entry 4 was committed');
   });
-});
-
-test("a copy of a seal in a record's data is not taken for a seal", () => {
-  const file = new Uint8Array(256);
-  const seal = Uint8Array.of(18, 0, 0, 0, 0, 0, 0, 0x86, 8, 4, 16, 1, 26, 8, 64, 0, 0, 0, 0, 0, 0, 0);
-  // At its own place it would be one byte too long to be read.
-  file.set(seal, 64);
-  expect(sealAt(64, readWalRecord(file, 64))).toBeUndefined();
-  file[64] = 14;
-  file[71] = 0x82;
-  expect(findSeal(file, 0)?.offset).toBe(64);
-  file.copyWithin(128, 64, 96);
-  file.fill(0, 64, 96);
-  expect(findSeal(file, 0)).toBeUndefined();
 });

@@ -54,7 +54,7 @@ test('the log is short of space when a file is half full and there is no room fo
   expect(told).toEqual([true]);
   expect(wal.bytesWritten).toBeGreaterThan(SEGMENT_BYTES * 0.4);
   expect(wal.bytesWritten).toBeLessThan(SEGMENT_BYTES * 0.6);
-  for (let index = last + 1; index <= last + 8; index++) await wal.append([entry(index, 1, 100)]);
+  for (let index = last + 1; index <= last + 5; index++) await wal.append([entry(index, 1, 100)]);
 
   disk.setFreeBytes(SEGMENT_BYTES);
   clock.advance(SPARE_RETRY_MS - 1);
@@ -64,7 +64,7 @@ test('the log is short of space when a file is half full and there is no room fo
   await turn();
   expect(wal.isShortOfSpace).toBe(false);
   expect(told).toEqual([true, false]);
-  for (let index = last + 9; index <= last + 20; index++) await wal.append([entry(index, 1, 100)]);
+  for (let index = last + 6; index <= last + 20; index++) await wal.append([entry(index, 1, 100)]);
   await wal.close();
   expect(indexesOf(await Wal.open(disk, '/d'))).toBe(`1..${last + 20}`);
 });

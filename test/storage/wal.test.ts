@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { SeededPrng } from '../../src/base/index.ts';
-import { NodeDisk, Wal, WalFailedError, WalWriteError } from '../../src/storage/index.ts';
+import { type DiskFile, NodeDisk, Wal, WalFailedError, WalWriteError } from '../../src/storage/index.ts';
 import { walSuite } from '../suites/wal.suite.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
@@ -69,11 +69,7 @@ test('the zeros at the end of a large file are not loaded, and change nothing', 
   await found.wal.close();
   const { length } = disk.bytesOf(path);
   expect(length).toBe(options.segmentBytes);
-  // Something that was written later, far behind.
-  disk.bytesOf(path)[length - 10] = 1;
-  const cut = (await Wal.open(disk, '/d', options)).cut;
-  expect(cut?.bytes).toBeGreaterThan(2 * 1024 * 1024);
-  expect(disk.bytesOf(path)[length - 10]).toBe(0);
+  expect(indexesOf(await Wal.open(disk, '/d', options))).toBe('1..13');
 });
 
 test('a log begins in a small file, and goes on in a larger one, also after a start', async () => {
@@ -90,11 +86,14 @@ test('a log begins in a small file, and goes on in a larger one, also after a st
 
 test('appends that wait behind a failed write fail with it', async () => {
   const disk = await memoryDisk();
-  const wal = await Wal.create(disk, '/d', METADATA, OPTIONS);
+  let groups = 0;
+  const reach = (name: string): undefined => {
+    if (name === 'raftBeforeSave' && ++groups === 2) disk.failNextWrite(10);
+  };
+  const wal = await Wal.create(disk, '/d', METADATA, { ...OPTIONS, failpoints: { hit: () => undefined, reach } });
   const release = disk.holdSyncs();
   const first = wal.append([entry(1)]);
   await new Promise<void>((resolve) => setImmediate(resolve));
-  disk.failNextWrite(10);
   const second = wal.append([entry(2)]);
   release();
   // By now the second is being written; the third waits for it.
@@ -104,6 +103,14 @@ test('appends that wait behind a failed write fail with it', async () => {
   await wal.append([entry(2, 2)]);
   await wal.close();
   expect(indexesOf(await Wal.open(disk, '/d', OPTIONS))).toBe('1..1 2@2..2@2');
+});
+
+test('a synced group succeeds even if its confirmation cannot be written', async () => {
+  const disk = await memoryDisk();
+  const wal = await Wal.create(disk, '/d', METADATA, { ...OPTIONS, onSync: () => disk.failNextWrite(10) });
+  await wal.append([entry(1)]);
+  await wal.append([entry(2)]);
+  expect(indexesOf(await Wal.open(disk.kill(), '/d', OPTIONS))).toBe('1..2');
 });
 
 test('a full disk does not stop the current file; without room for the next one appends wait', async () => {
@@ -144,6 +151,34 @@ test('a log of steady size needs no new space', async () => {
   for (let i = 0; i < 20; i++) await round();
   expect(index).toBe(460);
   await wal.close();
+});
+
+test('a log of steady size writes each entry once', async () => {
+  let writtenBytes = 0;
+  const counted = (file: DiskFile): DiskFile => ({
+    ...file,
+    write: (bytes, position) => {
+      writtenBytes += bytes.length;
+      file.write(bytes, position);
+    },
+  });
+  const disk = new (class extends MemoryDisk {
+    override create = async (path: string): Promise<DiskFile> => counted(await super.create(path));
+    override open = async (path: string): Promise<DiskFile> => counted(await super.open(path));
+  })();
+  await disk.makeDirectory('/d');
+  const wal = await Wal.create(disk, '/d', METADATA, { segmentBytes: 200_000 });
+  for (let index = 1; index <= 1100; index++) {
+    if (index === 101) writtenBytes = 0;
+    await wal.append([entry(index, 1, 10_000)]);
+    // Releases drift against the ends of the segments.
+    if (index % 17 !== 0) continue;
+    await wal.markSnapshot({ index, term: 1, confState: new Uint8Array(0) });
+    await wal.release(index);
+  }
+  expect(writtenBytes / (1000 * 10_000)).toBeLessThan(1.1);
+  await wal.close();
+  expect(indexesOf(await Wal.open(disk, '/d'))).toBe('1089..1100');
 });
 
 test('after a failed sync the log accepts nothing, and no sync is repeated', async () => {

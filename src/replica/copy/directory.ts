@@ -23,7 +23,7 @@ import {
 } from '../../storage/index.ts';
 import { CopiedKeys } from './copied-keys.ts';
 
-const FORMAT = 'watchraft replica 1';
+const FORMAT = 'watchraft replica';
 const ORIGIN_STATE = 'origin';
 
 /** Which cluster and keys a copy was made of. */

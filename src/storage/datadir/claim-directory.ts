@@ -6,36 +6,34 @@
  * there: it would find no keys and begin a new, empty cluster.
  */
 
-import { bytesOf, equalBytes, messageOf } from '../../base/index.ts';
+import { bytesOf, keyOf, messageOf } from '../../base/index.ts';
 import { DataDirectoryError } from '../backend/backend.ts';
 import { type Disk, errorCode } from '../disk/disk.ts';
 
 const RESTORING = ', a snapshot is being restored';
+/** The format that is written, and the one that is migrated to it: docs/disk-format.md. */
+const FORMAT = 2;
+const OLD_FORMAT = 1;
+const FORMAT_BYTES_MAX = 200;
 
 /**
- * Checks that the directory has this format. Marks it if it is new; for a restore, until `restored` is called. Rejects
+ * Checks that the directory belongs to `owner` and has a known format. Marks it if it is new; for a restore, until `restored` is called. Rejects
  * with DataDirectoryError.
  */
 export async function claimDirectory(
   disk: Disk,
   directory: string,
-  formatName: string,
+  owner: string,
   isForRestore = false,
 ): Promise<void> {
-  const format = bytesOf(`${formatName}\n`);
   const names = await disk.list(directory);
   if (names.includes('FORMAT')) {
-    const file = await disk.open(`${directory}/FORMAT`);
-    try {
-      const bytes = new Uint8Array(format.length + RESTORING.length + 1);
-      const found = bytes.subarray(0, await file.read(bytes, 0));
-      if (equalBytes(found, format)) return;
-      if (equalBytes(found, bytesOf(`${formatName}${RESTORING}\n`))) {
-        const remedy = 'Remove the directory and restore the snapshot again';
-        throw new DataDirectoryError(directory, `a restore into it has not come to its end. ${remedy}`);
-      }
-    } finally {
-      await file.close();
+    const found = await readFormat(disk, directory);
+    const known = [FORMAT, OLD_FORMAT].map((format) => `${owner} ${format}`);
+    if (known.some((text) => found === `${text}\n`)) return;
+    if (known.some((text) => found === `${text}${RESTORING}\n`)) {
+      const remedy = 'Remove the directory and restore the snapshot again';
+      throw new DataDirectoryError(directory, `a restore into it has not come to its end. ${remedy}`);
     }
     throw new DataDirectoryError(directory, 'the file FORMAT is of another version, or damaged');
   }
@@ -53,12 +51,31 @@ export async function claimDirectory(
       `it holds ${others.join(', ')}, but not of this program. Give --data-dir another one`,
     );
   }
-  await writeFormat(disk, directory, isForRestore ? `${formatName}${RESTORING}` : formatName);
+  await writeFormat(disk, directory, `${owner} ${FORMAT}${isForRestore ? RESTORING : ''}`);
+}
+
+/**
+ * Marks a claimed directory with the current format, so that older releases reject it. Call it before anything is
+ * written in that format, and after the store is locked: an older release may still be running there.
+ */
+export async function upgradeFormat(disk: Disk, directory: string, owner: string): Promise<void> {
+  if ((await readFormat(disk, directory)) !== `${owner} ${OLD_FORMAT}\n`) return;
+  await writeFormat(disk, directory, `${owner} ${FORMAT}`);
 }
 
 /** The restore into the directory is complete and durable: a member may start there. */
-export async function restored(disk: Disk, directory: string, formatName: string): Promise<void> {
-  await writeFormat(disk, directory, formatName);
+export async function restored(disk: Disk, directory: string, owner: string): Promise<void> {
+  await writeFormat(disk, directory, `${owner} ${FORMAT}`);
+}
+
+async function readFormat(disk: Disk, directory: string): Promise<string> {
+  const file = await disk.open(`${directory}/FORMAT`);
+  try {
+    const bytes = new Uint8Array(FORMAT_BYTES_MAX);
+    return keyOf(bytes.subarray(0, await file.read(bytes, 0)));
+  } finally {
+    await file.close();
+  }
 }
 
 async function writeFormat(disk: Disk, directory: string, text: string): Promise<void> {

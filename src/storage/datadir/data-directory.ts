@@ -1,7 +1,7 @@
 /**
  * Opens what a member keeps on disk.
  *
- *     <data-dir>/member/FORMAT    "watchraft 1": the owner and the format
+ *     <data-dir>/member/FORMAT    "watchraft 2": the owner and the format
  *     <data-dir>/member/db/       the store (LevelDB); or db-<n>, see store-directory.ts
  *     <data-dir>/member/wal/      the write-ahead log
  *
@@ -28,11 +28,12 @@ import { WalCorruptError } from '../wal/wal-error.ts';
 import { claimWal } from '../wal/wal-owner.ts';
 import { EMPTY_HARD_STATE, EMPTY_SNAPSHOT_MARK, hasWal } from '../wal/wal-reader.ts';
 import { removeSpares } from '../wal/wal-segment.ts';
-import { claimDirectory, restored, writable } from './claim-directory.ts';
+import { claimDirectory, restored, upgradeFormat, writable } from './claim-directory.ts';
 import { IndexFile } from './index-file.ts';
 import { type StagedSnapshot, StoreDirectory } from './store-directory.ts';
 
-const FORMAT = 'watchraft 1';
+/** The name in FORMAT. */
+export const MEMBER_OWNER = 'watchraft';
 
 export interface DataDirectoryOptions {
   readonly disk: Disk;
@@ -88,12 +89,13 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   await writable(path, async () => {
     await disk.makeDirectory(path);
     await disk.makeDirectory(member);
-    await claimDirectory(disk, member, FORMAT, options.isForRestore);
+    await claimDirectory(disk, member, MEMBER_OWNER, options.isForRestore);
     await disk.makeDirectory(walPath);
   });
   const store = await StoreDirectory.find({ disk, tables: options.tables, member, backend: options.backend });
   const backend = await writable(store.path, () => openStore(options, walPath, store));
   try {
+    await writable(path, () => upgradeFormat(disk, member, MEMBER_OWNER));
     if (options.walPath !== undefined) await writable(walPath, () => claimWal(disk, walPath, path));
     const log = await openLog(options, walPath, store, backend);
     // After the comparison: if log and store do not fit, the other directories may be what is needed.
@@ -108,7 +110,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
       paths: { 'write-ahead log': walPath, store: path },
       stage: (fill) => store.stage(fill),
       removeReplaced: () => store.removeOthers(),
-      restored: () => restored(disk, member, FORMAT),
+      restored: () => restored(disk, member, MEMBER_OWNER),
     };
   } catch (error) {
     await backend.close();

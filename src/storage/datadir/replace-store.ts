@@ -18,7 +18,8 @@ import type { Position } from '../../raft/index.ts';
 import type { DurableBackend } from '../backend/backend.ts';
 import type { FillStore } from '../backend/record-sink.ts';
 import { type RecoveredWal, Wal } from '../wal/wal.ts';
-import type { DataDirectoryOptions } from './data-directory.ts';
+import { upgradeFormat } from './claim-directory.ts';
+import { type DataDirectoryOptions, MEMBER_OWNER } from './data-directory.ts';
 import { type StagedSnapshot, StoreDirectory } from './store-directory.ts';
 
 export interface ReplacementSource {
@@ -37,6 +38,7 @@ export async function replaceStore(
   { fetch, confState }: ReplacementSource,
 ): Promise<Position> {
   const { disk, path, tables, backend } = options;
+  await upgradeFormat(disk, `${path}/member`, MEMBER_OWNER);
   const log = await Wal.open(disk, options.walPath ?? `${path}/member/wal`, options.wal);
   try {
     const store = await StoreDirectory.besideDamaged({ disk, tables, member: `${path}/member`, backend });

@@ -8,7 +8,9 @@ import {
   type SnapshotMark,
   WAL_SEAL_BYTES_MAX,
   type WalMetadata,
+  type WalPosition,
   WalRecordWriter,
+  walSegmentTag,
   walRecordBytesMax,
 } from '../../codec/index.ts';
 import type { DiskFile } from '../disk/disk.ts';
@@ -18,20 +20,29 @@ import { fillWithZeros } from './wal-zeros.ts';
 /** The most bytes that a hard state takes. */
 export const HARD_STATE_BYTES_MAX = 40;
 
-/** The group at the beginning of each file. With it the file can be read when those before it are gone. */
-export function writeHeader(
-  writer: WalRecordWriter,
-  crc: number,
-  metadata: WalMetadata,
-  hardState: HardState,
-  mark: SnapshotMark,
-): void {
+export interface SegmentHeader {
+  readonly sequence: number;
+  /** The chain's value at the end of the previous segment. */
+  readonly crc: number;
+  readonly metadata: WalMetadata;
+  readonly hardState: HardState;
+  readonly mark: SnapshotMark;
+}
+
+/**
+ * Encodes the first group of a segment, which makes it readable without the earlier ones. Returns the position that
+ * follows once it is written and synced.
+ */
+export function encodeHeader(writer: WalRecordWriter, header: SegmentHeader): WalPosition {
+  const { sequence, crc, metadata, hardState, mark } = header;
+  const tag = walSegmentTag(sequence, crc);
   writer.begin(crc, WAL_SEAL_BYTES_MAX + 4 * walRecordBytesMax(HARD_STATE_BYTES_MAX) + mark.confState.length);
   writer.opening();
   writer.record('metadata', encodeWalMetadata(metadata));
   if (hardState !== EMPTY_HARD_STATE) writer.record('hardState', encodeHardState(hardState));
   writer.record('snapshotMark', encodeSnapshotMark(mark));
-  writer.seal(0);
+  writer.seal({ tag, offset: 0, syncedOffset: 0 });
+  return { tag, offset: writer.length, syncedOffset: writer.length };
 }
 
 /**
@@ -47,12 +58,18 @@ export async function makeDurable(file: DiskFile, { position, unsynced, cut, fil
   if (cut !== undefined) await fillWithZeros(file, position, fileBytes);
 }
 
-/** Writes and syncs a single seal. Returns its end. */
-export async function writeSeal(file: DiskFile, position: number, crc: number, nextSequence?: number): Promise<number> {
+/** Writes and syncs a single seal. Returns the position behind it. */
+export async function writeSeal(
+  file: DiskFile,
+  position: WalPosition,
+  crc: number,
+  nextSequence?: number,
+): Promise<WalPosition> {
   const writer = new WalRecordWriter();
   writer.begin(crc, WAL_SEAL_BYTES_MAX);
   writer.seal(position, nextSequence);
-  file.write(writer.written, position);
+  file.write(writer.written, position.offset);
   await file.sync();
-  return position + writer.written.length;
+  const offset = position.offset + writer.length;
+  return { tag: position.tag, offset, syncedOffset: offset };
 }

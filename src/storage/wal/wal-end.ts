@@ -1,39 +1,39 @@
 /**
- * The end of the log's last file. Behind the last valid record there may be nothing, a write that a crash has torn, or
- * damage. They must be distinguished: a torn write was never acknowledged and is cut off, but cutting off damage would
- * lose acknowledged data. What is known: a group of records is written at once, ends with a seal, and is synced before
- * the next one is written. Unwritten places are zero. Before a crash, a disk writes any subset of a group's 512-byte
- * sectors, a file system any subset of its pages.
+ * Classifies the end of the last segment. After the last valid record there may be nothing, a write that a crash has
+ * torn, or corruption. A torn write was never acknowledged and is truncated. Truncating corruption would lose
+ * acknowledged data.
  *
- *     clean    ... seal | 0 0 0 0 0 0 0 0                       only zeros follow
- *     torn     ... seal | 0 0 0 record seal | 0 0               the sector with the record's beginning was not written
- *     torn     ... seal | record bad 0 0 0                      nothing was written behind some place in the bad record
- *     torn     ... seal | record bad 0 0 0 record seal | 0 0    the bad record contains a sector of zeros
- *     corrupt  ... seal | record bad record seal | record       a record follows the group's seal: the group was synced
- *     corrupt  ... seal | record bad record seal | 0 0 0        all of the bad record was written, and yet it is bad
+ * A crash persists any subset of the sectors written since the last sync. The others keep their old content, which in a
+ * recycled segment is arbitrary. So the bad bytes say nothing, and the seals after them decide. Each records the offset
+ * up to which the file was synced, and one is written right after every sync:
  *
- * Two cases cannot be told from the bytes. A synced group and all behind it may have become zeros. Or the bad record's
- * length has changed as well, and no seal is left. Such an end is cut and reported. If the store's applied index is
- * beyond the log's end, it reveals the loss. For the same reason a log is corrupt if it ends before the commit index in
- * its own hard state, or if its last file says that another one follows.
+ *     clean    ... seal | 0 0 0 stale                       a zero length word, and no seal of this segment follows
+ *     torn     ... seal | record bad stale                  no seal follows
+ *     torn     ... seal | record bad record seal | stale    only the group's own seal follows
+ *     corrupt  ... seal | record bad record seal | seal     a seal says that the bad record was synced
+ *
+ * Corruption passes for a torn write only if every later seal is lost with it. The seal after the last sync is not
+ * synced itself, so a power failure can take it. Such an end is truncated and reported. Other checks may still reveal
+ * the loss: the log must not end before the store's applied index or its own commit index, and its last segment must
+ * not name a successor.
  */
 
 import type { Bytes } from '../../base/index.ts';
-import { findSeal, type WalRead } from '../../codec/index.ts';
+import { findSeal, taggedSeals, type WalRead } from '../../codec/index.ts';
 import type { DiskFile } from '../disk/disk.ts';
 import { WalCorruptError } from './wal-error.ts';
 
 const SECTOR_BYTES = 512;
-/** The end of a file is looked at in pieces of this size. */
+/** The end of a file is read in chunks of this size. */
 const CHUNK_BYTES = 1024 * 1024;
 const BLOCK_BYTES = 4096;
 const ZEROS: Bytes = new Uint8Array(CHUNK_BYTES);
 
-/** A torn write at the log's end, which was or must be cut off. It was not acknowledged. */
+/** A torn write at the log's end, which is truncated. It was not acknowledged. */
 export interface WalCut {
   readonly file: string;
   readonly offset: number;
-  /** Up to the last byte that is not zero. */
+  /** How much of the write was recognized. */
   readonly bytes: number;
   readonly reason: string;
 }
@@ -41,15 +41,39 @@ export interface WalCut {
 /** What was found where no valid record begins. */
 export type InvalidRecord = Exclude<WalRead, { kind: 'record' }>;
 
+/** The last segment, and the offset up to which its records are valid. */
+export interface SegmentEnd {
+  readonly path: string;
+  readonly file: Bytes;
+  readonly tag: Bytes;
+  readonly at: number;
+  readonly read: InvalidRecord;
+}
+
+const reasonOf = (read: InvalidRecord): string =>
+  read.kind === 'bad' ? read.reason : 'nothing is written there, but there is behind it';
+
+/** The torn write at the end, or undefined if the end is clean. Throws WalCorruptError. */
+export function classifyEnd({ path, file, tag, at, read }: SegmentEnd): WalCut | undefined {
+  let end = read.kind === 'bad' ? read.end : at;
+  for (const seal of taggedSeals(file, at, tag)) {
+    if ((seal.syncedOffset ?? 0) > at) {
+      throw new WalCorruptError(path, at, `${reasonOf(read)}; records that were written later follow`);
+    }
+    end = seal.end;
+  }
+  return end === at ? undefined : { file: path, offset: at, bytes: end - at, reason: reasonOf(read) };
+}
+
 /**
- * What was torn at the end of `file`, whose records are valid up to `at`, where `read` was found. Undefined if the end
- * is clean. Throws WalCorruptError.
+ * The same for a segment that was begun in format 1. Its seals have no synced offset, but it was zero-filled. So any
+ * data after a seal prove that the seal's group was synced, and a torn record contains a sector of zeros.
  */
-export function judgeEnd(file: Bytes, at: number, read: InvalidRecord, path: string): WalCut | undefined {
+export function classifyFormat1End({ path, file, tag, at, read }: SegmentEnd): WalCut | undefined {
   const written = writtenBytes(file);
   if (written <= at) return undefined;
-  const reason = read.kind === 'bad' ? read.reason : 'nothing is written there, but there is behind it';
-  const seal = findSeal(file, at);
+  const reason = reasonOf(read);
+  const seal = findSeal(file, at, tag);
   if (seal !== undefined && written > seal.end) {
     throw new WalCorruptError(path, at, `${reason}; records that were written later follow`);
   }
@@ -62,16 +86,16 @@ export function judgeEnd(file: Bytes, at: number, read: InvalidRecord, path: str
 }
 
 /**
- * How much of the file must be read: up to its last byte that is not zero, and a piece more, so that what follows can
- * be seen. Most of the current file is zeros, and to load them takes longer than to read the records.
+ * How much of the file must be read: up to its last non-zero byte, and one chunk more. Most of a new segment is zeros,
+ * and loading them takes longer than reading its records.
  */
 export async function bytesToRead(file: DiskFile, fileBytes: number): Promise<number> {
-  const piece = new Uint8Array(CHUNK_BYTES);
+  const chunk = new Uint8Array(CHUNK_BYTES);
   let end = fileBytes;
   while (end > 0) {
     const at = Math.max(0, end - CHUNK_BYTES);
-    const read = await file.read(piece.subarray(0, end - at), at);
-    if (!isZero(piece.subarray(0, read))) break;
+    const read = await file.read(chunk.subarray(0, end - at), at);
+    if (!isZero(chunk.subarray(0, read))) break;
     end = at;
   }
   return Math.min(fileBytes, end + CHUNK_BYTES);

@@ -2,9 +2,9 @@
  * Reads the log at the start.
  *
  * Records are read from the first file on, up to the first one that is invalid: its length word is zero, or its form or
- * CRC is wrong. In every file but the last, that place must be the end of the log. This can be checked, because the
+ * CRC is wrong. In every file but the last, that offset must be the end of the log. This can be checked, because the
  * next file begins with the value of the CRC chain: if it is the value reached here, nothing is missing. Otherwise the
- * log is corrupt. wal-end.ts judges the end of the last file.
+ * log is corrupt. wal-end.ts classifies the end of the last file.
  *
  * A file may begin with another entry than the one after the last, if a snapshot has replaced the log. Its header then
  * has the snapshot's mark, and all entries before the file are void.
@@ -24,13 +24,14 @@ import {
   sealAt,
   type WalMetadata,
   type WalRead,
+  walSegmentTag,
 } from '../../codec/index.ts';
 import type { Disk } from '../disk/disk.ts';
-import { bytesToRead, type InvalidRecord, judgeEnd, type WalCut } from './wal-end.ts';
+import { bytesToRead, classifyEnd, classifyFormat1End, type InvalidRecord, type WalCut } from './wal-end.ts';
 import { WalCorruptError } from './wal-error.ts';
 import { parseSegmentFileName, type SegmentName } from './wal-segment.ts';
 
-/** Bytes parsed in one turn of the event loop. */
+/** Bytes parsed in one event-loop iteration. */
 const SLICE_BYTES = 1024 * 1024;
 
 export interface Segment extends SegmentName {
@@ -50,15 +51,15 @@ export interface WalContents {
   readonly entries: readonly Entry[];
   readonly lastIndex: number;
   readonly segments: readonly Segment[];
-  /** In the last segment: the place of the next record, the value of the chain there, and the file's size. */
+  /** Of the last segment: its tag, the offset of the next record, the chain's value there, and the file's size. */
+  readonly tag: Bytes;
   readonly position: number;
   readonly crc: number;
   readonly fileBytes: number;
   readonly cut: WalCut | undefined;
   /**
-   * The bytes before `position`, from the last group on, perhaps including the one before. The process that wrote them
-   * may have ended before its sync, or because the sync failed, after which Linux treats them as written. So they may
-   * exist in the kernel only.
+   * The bytes before `position` that no seal confirms as synced. The process that wrote them may have ended before its
+   * sync, or because the sync failed, after which Linux treats them as written. So they may exist in the kernel only.
    */
   readonly unsynced: Bytes;
 }
@@ -114,9 +115,12 @@ class WalReader {
   #fileBytes = 0;
   #crc = 0;
   #position = 0;
-  /** The ends of the file's last two seals. */
+  #tag: Bytes = EMPTY_BYTES;
+  /** Whether the current file was begun in format 1. */
+  #isFormat1 = false;
+  /** The end of the file's last seal, and the offset up to which that seal confirms a sync. */
   #sealEnd = 0;
-  #sealEndBefore = 0;
+  #syncedOffset = 0;
   #nextSequence: number | undefined;
   /** Where reading the previous file has ended. */
   #stop: Stop | undefined;
@@ -127,8 +131,8 @@ class WalReader {
   /** The index before the first of #entries. */
   #base = 0;
   #entries: Entry[] = [];
-  /** The last file with which the log began anew. */
-  #anewSequence = 0;
+  /** The last segment with which the log was reset. */
+  #resetSequence = 0;
   #cut: WalCut | undefined;
 
   constructor(directory: string) {
@@ -141,7 +145,9 @@ class WalReader {
     const read = await this.#readRecords(segment);
     const reason = read.kind === 'bad' ? read.reason : 'nothing is written there';
     this.#stop = { path: segment.path, offset: this.#position, reason };
-    if (isLast) this.#cut = judgeEnd(this.#file, this.#position, read, segment.path);
+    if (!isLast) return;
+    const classify = this.#isFormat1 ? classifyFormat1End : classifyEnd;
+    this.#cut = classify({ path: segment.path, file: this.#file, tag: this.#tag, at: this.#position, read });
   }
 
   contents(segments: readonly Segment[]): WalContents {
@@ -159,7 +165,7 @@ class WalReader {
       throw new WalCorruptError(segments[0]?.path ?? path, 0, reason);
     }
     assert(this.#metadata !== undefined, 'every segment that was read has metadata');
-    for (const segment of segments) if (segment.sequence < this.#anewSequence) segment.maxIndex = 0;
+    for (const segment of segments) if (segment.sequence < this.#resetSequence) segment.maxIndex = 0;
     return {
       metadata: this.#metadata,
       hardState: this.#hardState,
@@ -167,11 +173,12 @@ class WalReader {
       entries: this.#entries.slice(this.#mark.index - this.#base),
       lastIndex,
       segments,
+      tag: this.#tag,
       position: this.#position,
       crc: this.#crc,
       fileBytes: this.#fileBytes,
       cut: this.#cut,
-      unsynced: this.#file.subarray(this.#sealEndBefore, this.#position),
+      unsynced: this.#file.subarray(this.#syncedOffset, this.#position),
     };
   }
 
@@ -204,7 +211,9 @@ class WalReader {
     if (stop === undefined) this.#base = Math.max(0, segment.firstIndex - 1);
     this.#crc = opening.crc;
     this.#position = opening.end;
+    this.#tag = walSegmentTag(segment.sequence, opening.crc);
     this.#sealEnd = 0;
+    this.#syncedOffset = 0;
     this.#nextSequence = undefined;
 
     const record = readWalRecord(this.#file, this.#position);
@@ -232,7 +241,7 @@ class WalReader {
     }
     this.#base = before;
     this.#entries = [];
-    this.#anewSequence = segment.sequence;
+    this.#resetSequence = segment.sequence;
   }
 
   /** Reads records up to the first invalid one. Returns that. */
@@ -250,13 +259,14 @@ class WalReader {
     }
   }
 
-  /** Takes a record. Returns what is wrong with it, if anything. */
+  /** Applies a record. Returns what is wrong with it, if anything. */
   #take(record: WalRecord, segment: Segment): string | undefined {
     if (record.type === 'crc') {
-      const seal = sealAt(this.#position, record);
+      const seal = sealAt(this.#position, record, this.#tag);
       if (seal === undefined || record.crc !== this.#crc) return 'a seal that does not fit';
       this.#nextSequence = seal.nextSequence;
-      this.#sealEndBefore = this.#sealEnd;
+      if (this.#sealEnd === 0) this.#isFormat1 = seal.syncedOffset === undefined;
+      this.#syncedOffset = seal.syncedOffset ?? this.#sealEnd;
       this.#sealEnd = seal.end;
       return undefined;
     }
@@ -297,7 +307,7 @@ class WalReader {
     }
   }
 
-  /** An entry with an existing index replaces that entry and all after it: Raft has given them up. */
+  /** An entry with an existing index replaces that entry and all after it: Raft has discarded them. */
   #takeEntry(entry: Entry, segment: Segment): void {
     if (entry.index > this.#lastIndex + 1) {
       const reason = `entry ${entry.index} follows entry ${this.#lastIndex}`;

@@ -1,17 +1,15 @@
 /**
- * The files of the log: their names, and the supply of new ones.
+ * The segment files of the WAL: their names, and the supply of spares.
  *
- * A segment is filled with zeros and synced before its first record. After that, appending changes neither its size nor
- * its blocks. So a sync writes one thing instead of three and takes half the time, and a full disk cannot stop it. The
- * zeros also distinguish a record from an unwritten place (wal-reader.ts).
+ * All blocks of a segment are written and synced before its first record. Appending then changes neither its size nor
+ * its extents. So a sync takes half the time, and a full disk cannot fail it.
  *
- * The next segment is filled in advance, in slices, while the current one is in use. A segment that is not needed any
- * longer becomes the next spare, so a log of steady size takes no new space. It is filled with zeros like a new one,
- * although overwriting the old records would save half of the device's work. This way no old record can appear behind a
- * new one, and an unwritten sector can be told from a corrupt one.
+ * A released segment is recycled: it is renamed and later overwritten, with its stale records still in it (wal-end.ts).
+ * Only a growing log needs new files, which are zero-filled in the background. So in a steady state each entry is
+ * written once.
  *
  *     0000000000000004-00000000000012d6.wal    sequence 4, first entry 4822, in use
- *     spare-1.tmp                              being filled; readers ignore it, and the next start removes it
+ *     spare-1.tmp                              a future segment; readers ignore it, and the next start removes it
  */
 
 import type { Clock, Timer } from '../../base/index.ts';
@@ -26,7 +24,7 @@ export const SEGMENT_BYTES: number = 64 * 1024 * 1024;
  */
 export const FIRST_BYTES: number = 4 * 1024 * 1024;
 const GROWTH = 4;
-/** With less room on the disk a spare is made at full speed, before others take that room. */
+/** With less free space a spare is filled at full speed, before others take that space. */
 const PLENTY_BYTES = 1024 * 1024 * 1024;
 
 export interface SegmentName {
@@ -53,7 +51,7 @@ export function isSpareFileName(fileName: string): boolean {
   return fileName.endsWith('.tmp');
 }
 
-/** A file full of zeros that can become a segment. */
+/** A fully allocated file that can become a segment. */
 export interface Spare {
   readonly file: DiskFile;
   readonly path: string;
@@ -84,7 +82,7 @@ class DiskFullError extends Error {
   }
 }
 
-/** Keeps at most one spare. */
+/** Keeps one open spare and one more released file, so that a late release does not cause a zero-fill. */
 export class SpareSegments {
   readonly #disk: Disk;
   readonly #directory: string;
@@ -92,6 +90,8 @@ export class SpareSegments {
   #made = 0;
   #lastBytes: number;
   #spare: Promise<Spare> | undefined;
+  /** The path of a released segment that becomes the next spare. */
+  #recycled: string | undefined;
   /** Belongs to the spare that was begun last. */
   #pace = new Pace();
   #isShort = false;
@@ -150,22 +150,29 @@ export class SpareSegments {
   }
 
   /**
-   * Turns an old segment into the spare, or removes it if none is needed. When it resolves, the removal of its name is
+   * Keeps an old segment as a spare, or removes it if there are enough. When it resolves, the removal of its name is
    * durable.
    */
   async recycle(path: string): Promise<void> {
-    if (this.#spare !== undefined || this.#isStopped) {
+    this.#openRecycled();
+    if (this.#recycled !== undefined || this.#isStopped) {
       await this.#disk.remove(path);
       await this.#disk.syncDirectory(this.#directory);
       return;
     }
     const sparePath = this.#nextPath();
-    const renamed = this.#renameDurably(path, sparePath);
-    void this.#begin(this.#refill(renamed, sparePath));
-    await renamed;
+    // The new name must be durable before the file is overwritten, or a crash could leave the old name without records.
+    await this.#disk.rename(path, sparePath);
+    await this.#disk.syncDirectory(this.#directory);
+    this.#recycled = sparePath;
+    this.#openRecycled();
   }
 
-  /** Makes no further attempts. Callers that wait for one go on. */
+  #openRecycled(): void {
+    if (this.#recycled !== undefined && this.#spare === undefined && !this.#isStopped) void this.#begin(this.#make());
+  }
+
+  /** Makes no further attempts. Callers that wait for one continue. */
   stop(): void {
     this.#isStopped = true;
     this.#pace.demand(1);
@@ -176,6 +183,9 @@ export class SpareSegments {
   /** Ends the current attempt and closes the spare. */
   async close(): Promise<void> {
     this.stop();
+    const recycled = this.#recycled;
+    this.#recycled = undefined;
+    if (recycled !== undefined) await this.#disk.remove(recycled);
     const spare = this.#spare;
     this.#spare = undefined;
     if (spare === undefined) return;
@@ -236,39 +246,28 @@ export class SpareSegments {
   }
 
   async #make(): Promise<Spare> {
-    const path = this.#nextPath();
+    const recycled = this.#recycled;
+    this.#recycled = undefined;
+    const path = recycled ?? this.#nextPath();
     const pace = this.#newPace();
-    return this.#fill(await this.#disk.create(path), path, pace);
+    return this.#fill(await (recycled === undefined ? this.#disk.create(path) : this.#disk.open(path)), path, pace);
   }
 
-  /**
-   * The new name must be durable before the file is overwritten. Otherwise a crash could leave the old name with no
-   * records.
-   */
-  async #renameDurably(path: string, sparePath: string): Promise<void> {
-    await this.#disk.rename(path, sparePath);
-    await this.#disk.syncDirectory(this.#directory);
-  }
-
-  async #refill(renamed: Promise<void>, path: string): Promise<Spare> {
-    const pace = this.#newPace();
-    await renamed;
-    return this.#fill(await this.#disk.open(path), path, pace);
-  }
-
+  /** Extends the file with zeros to the size of the next segment. */
   async #fill(file: DiskFile, path: string, pace: Pace): Promise<Spare> {
-    const bytes = Math.min(this.#options.segmentBytes, Math.max(FIRST_BYTES, GROWTH * this.#lastBytes));
+    const wantedBytes = Math.max(FIRST_BYTES, GROWTH * this.#lastBytes);
     try {
       const sizeBytes = await file.sizeBytes();
+      const bytes = Math.min(this.#options.segmentBytes, Math.max(wantedBytes, sizeBytes));
       if (sizeBytes > bytes) await file.truncate(bytes);
       const freeBytes = await this.#disk.freeBytes(this.#directory);
       // Otherwise the store would find the disk full, too, until this attempt has failed.
       if (freeBytes < bytes - sizeBytes) throw new DiskFullError();
       if (freeBytes < PLENTY_BYTES) pace.demand(1);
-      await fillWithZeros(file, 0, bytes, pace);
+      await fillWithZeros(file, sizeBytes, bytes, pace);
       return { file, path, bytes };
     } catch (error) {
-      // Frees the space. Errors are ignored, because the first error tells more.
+      // Frees the space. The first error is the one to report.
       await Promise.allSettled([file.close(), this.#disk.remove(path)]);
       throw error;
     }

@@ -27,13 +27,14 @@ import {
   type SnapshotMark,
   WAL_SEAL_BYTES_MAX,
   type WalMetadata,
+  type WalPosition,
   WalRecordWriter,
   walEntryBytesMax,
   walRecordBytesMax,
 } from '../../codec/index.ts';
-import { type Disk, type DiskFile, isOutOfSpace } from '../disk/disk.ts';
+import { type Disk, type DiskFile, errorCode, isOutOfSpace } from '../disk/disk.ts';
 import { GroupCommit, type WalCall, type WalGroup } from './group-commit.ts';
-import { HARD_STATE_BYTES_MAX, makeDurable, writeHeader, writeSeal } from './wal-bounds.ts';
+import { encodeHeader, HARD_STATE_BYTES_MAX, makeDurable, writeSeal } from './wal-bounds.ts';
 import type { WalCut } from './wal-end.ts';
 import { WalWriteError } from './wal-error.ts';
 import { EMPTY_HARD_STATE, EMPTY_SNAPSHOT_MARK, readWal, type Segment, type WalContents } from './wal-reader.ts';
@@ -84,7 +85,7 @@ interface WalState {
   readonly snapshotMark: SnapshotMark;
   readonly lastIndex: number;
   readonly crc: number;
-  readonly position: number;
+  readonly position: WalPosition;
   readonly fileBytes: number;
 }
 
@@ -104,8 +105,8 @@ export class Wal {
   #fileBytes: number;
   /** Whether the file has nothing but its header. */
   #isFresh = false;
-  /** After the last sync: the place of the next group, and what is on disk. */
-  #position: number;
+  /** After the last sync: the position of the next group, and what is on disk. */
+  #position: WalPosition;
   #crc: number;
   #lastIndex: number;
   #hardState: HardState;
@@ -151,7 +152,8 @@ export class Wal {
     });
     const { file } = spare;
     const writer = new WalRecordWriter();
-    writeHeader(writer, 0, metadata, EMPTY_HARD_STATE, EMPTY_SNAPSHOT_MARK);
+    const header = { sequence: 0, crc: 0, metadata, hardState: EMPTY_HARD_STATE, mark: EMPTY_SNAPSHOT_MARK };
+    const position = encodeHeader(writer, header);
     file.write(writer.written, 0);
     await file.sync();
     const name = { sequence: 0, firstIndex: 0 };
@@ -166,7 +168,7 @@ export class Wal {
       snapshotMark: EMPTY_SNAPSHOT_MARK,
       lastIndex: 0,
       crc: writer.crc,
-      position: writer.written.length,
+      position,
       fileBytes: Math.max(spare.bytes, writer.written.length),
     });
   }
@@ -179,9 +181,10 @@ export class Wal {
     await removeSpares(disk, directory);
     const file = await disk.open(present(contents.segments.at(-1), 'a segment').path);
     await makeDurable(file, contents);
-    const sealEnd = await writeSeal(file, contents.position, contents.crc);
+    const { tag, position: offset } = contents;
+    const position = await writeSeal(file, { tag, offset, syncedOffset: offset }, contents.crc);
     const spares = spareSegments(disk, directory, options, contents.fileBytes);
-    const state = { ...contents, file, position: sealEnd, fileBytes: Math.max(contents.fileBytes, sealEnd) };
+    const state = { ...contents, file, position, fileBytes: Math.max(contents.fileBytes, position.offset) };
     const wal = new Wal(disk, directory, options, spares, state);
     if (wal.#nextDue > 0) await spares.prepareLater();
     return { wal, ...recovered(contents) };
@@ -283,7 +286,7 @@ export class Wal {
     this.#spares.stop();
   }
 
-  /** Waits for pending calls, then closes the files. Writes one more seal, because the last group was synced. */
+  /** Waits for pending calls, then closes the files. A last seal, which is synced, confirms the last group. */
   async close(): Promise<void> {
     this.#closed = true;
     this.stopWaiting();
@@ -325,30 +328,33 @@ export class Wal {
       await this.#switch(group.calls[0]?.mark);
       return;
     }
+    // The group's confirmation and the segment's last seal must fit too.
     const bytesMax = group.bytesMax + WAL_SEAL_BYTES_MAX;
-    while (this.#position + bytesMax > this.#room && !this.#isLargest) await this.#switch();
+    while (this.#position.offset + bytesMax > this.#room && !this.#isLargest) await this.#switch();
     const { failpoints } = this.#options;
     if (failpoints !== undefined) await this.#reach(failpoints, 'raftBeforeSave');
     const bytes = this.#encode(group);
+    const writeBegun = performance.now();
     try {
       this.#write(bytes);
     } catch (cause) {
       await this.#takeBack(bytes.length);
       throw new WalWriteError('writing failed', { cause });
     }
+    this.#options.onWrite?.((performance.now() - writeBegun) / 1000);
     if (failpoints !== undefined) await this.#reach(failpoints, 'walBeforeSync');
     const begun = performance.now();
     await this.#file.sync();
     this.#options.onSync?.((performance.now() - begun) / 1000);
     if (failpoints !== undefined) await this.#reach(failpoints, 'walAfterSync');
-    this.#synced(group, bytes.length);
+    this.#synced(group);
     if (failpoints !== undefined) await this.#reach(failpoints, 'raftAfterSave');
   }
 
-  #synced(group: WalGroup, bytes: number): void {
+  #synced(group: WalGroup): void {
     this.#isFresh = false;
-    this.#position += bytes;
     this.#crc = this.#writer.crc;
+    this.#confirm(this.#position.offset + this.#writer.length);
     for (const { entries, hardState, mark, lastIndex } of group.calls) {
       this.#segment.maxIndex = Math.max(this.#segment.maxIndex, entries.at(-1)?.index ?? 0);
       this.#hardState = hardState ?? this.#hardState;
@@ -357,6 +363,26 @@ export class Wal {
     }
     const due = this.#nextDue;
     if (due > 0) this.#spares.prepare(due);
+  }
+
+  /**
+   * Records that the segment is synced up to `offset`, with a seal that the next sync carries. Without it, corruption of
+   * the last group would look like a torn write (wal-end.ts).
+   */
+  #confirm(offset: number): void {
+    const writer = this.#writer;
+    const { tag } = this.#position;
+    this.#position = { tag, offset, syncedOffset: offset };
+    writer.begin(this.#crc, WAL_SEAL_BYTES_MAX);
+    writer.seal(this.#position);
+    try {
+      this.#write(writer.written);
+    } catch (error) {
+      // The group is durable, so its calls must succeed. The next group overwrites this seal, or reports the error.
+      if (errorCode(error) !== undefined) return;
+      throw error;
+    }
+    this.#position = { tag, offset: offset + writer.length, syncedOffset: offset };
   }
 
   /** A failpoint that returns an error acts like a failing disk: it ends the log. */
@@ -368,7 +394,7 @@ export class Wal {
   /** The part of the next file that is due. It is 0 where the making begins, and 1 halfway from there to the end. */
   get #nextDue(): number {
     const begin = this.#fileBytes < this.#segmentBytes ? PREPARE_YOUNG_AT : PREPARE_AT;
-    return (this.#position / this.#room - begin) / ((1 - begin) / 2);
+    return (this.#position.offset / this.#room - begin) / ((1 - begin) / 2);
   }
 
   /** The bytes of the current file that are to be used. One that the log began anew with is small. */
@@ -394,12 +420,10 @@ export class Wal {
   }
 
   #write(bytes: Uint8Array): void {
-    const begun = performance.now();
-    this.#file.write(bytes, this.#position);
-    const end = this.#position + bytes.length;
-    if (end > this.#fileBytes) this.#fileBytes = end;
-    this.#bytesWritten += bytes.length;
-    this.#options.onWrite?.((performance.now() - begun) / 1000);
+    const { offset } = this.#position;
+    this.#file.write(bytes, offset);
+    this.#fileBytes = Math.max(this.#fileBytes, offset + bytes.length);
+    this.#bytesWritten += this.#writer.length;
   }
 
   /**
@@ -407,9 +431,10 @@ export class Wal {
    * would look like damage.
    */
   async #takeBack(bytes: number): Promise<void> {
-    const end = this.#position + bytes;
+    const { offset } = this.#position;
+    const end = offset + bytes;
     if (end > this.#fileBytes) await this.#file.truncate(this.#fileBytes);
-    writeZeros(this.#file, this.#position, Math.min(end, this.#fileBytes));
+    writeZeros(this.#file, offset, Math.min(end, this.#fileBytes));
     await this.#file.sync();
   }
 
@@ -443,8 +468,8 @@ export class Wal {
     // A member that begins anew serves nobody until it has the file.
     const { file, path: sparePath, bytes } = await this.#takeSpare(newMark !== undefined);
     const writer = this.#writer;
-    writeHeader(writer, this.#crc, this.#metadata, this.#hardState, mark);
-    const headerBytes = writer.written.length;
+    const header = { ...name, crc: this.#crc, metadata: this.#metadata, hardState: this.#hardState, mark };
+    const position = encodeHeader(writer, header);
     const { crc } = writer;
     try {
       file.write(writer.written, 0);
@@ -458,7 +483,7 @@ export class Wal {
     await writeSeal(this.#file, this.#position, this.#crc, name.sequence);
     await this.#file.close();
 
-    this.#bytesWritten += headerBytes;
+    this.#bytesWritten += position.offset;
     this.#older.push(this.#segment);
     if (newMark !== undefined) for (const segment of this.#older) segment.maxIndex = 0;
     this.#mark = mark;
@@ -466,8 +491,8 @@ export class Wal {
     this.#segment = { ...name, path, maxIndex: 0 };
     this.#file = file;
     this.#isFresh = true;
-    this.#fileBytes = Math.max(bytes, headerBytes);
-    this.#position = headerBytes;
+    this.#fileBytes = Math.max(bytes, position.offset);
+    this.#position = position;
     this.#crc = crc;
   }
 }
