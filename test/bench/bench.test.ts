@@ -57,6 +57,8 @@ function missing(): string | undefined {
 
 /** The works that keep a fixed rate (delay, slow-watcher) fail on an overloaded machine, so they are left out. */
 const WORKS = [
+  'kubernetes-encrypted',
+  'soak',
   'calm',
   'cluster',
   'ranges',
@@ -100,6 +102,8 @@ test('a quick run measures every work', { timeout: BENCH_WITHIN_MS }, async ({ s
   for (const word of [
     'puts',
     'three members',
+    'replayed with prev_kv',
+    'period 8',
     'catch-up',
     'after the leader is killed',
     'ranges',

@@ -5,7 +5,7 @@
  * is if not. A work whose servers are idle between its steps can let the sides take turns step by step (Stage.pass).
  */
 
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { cpus } from 'node:os';
@@ -26,6 +26,8 @@ export interface BenchOptions {
   readonly rounds: number;
   readonly isQuick: boolean;
   readonly keys: number;
+  readonly scale: number;
+  readonly minutes: number;
   /** Where data directories are made: the disk that is measured. */
   readonly directory: string;
   /** The first of a hundred ports that may be used. */
@@ -66,7 +68,7 @@ export class Bench {
 
   /** Runs all of it. A round that fails is noted, and the others go on. */
   async run(): Promise<BenchResult> {
-    this.#processors = pinLoad();
+    let isPinned = true;
     this.#root = await mkdtemp(join(this.#options.directory, 'watchraft-bench-'));
     // A server that was killed may still be in the middle of making a file.
     const remove = (): void => rmSync(this.#root, { recursive: true, force: true, maxRetries: REMOVE_RETRIES_MAX });
@@ -74,6 +76,8 @@ export class Bench {
     try {
       for (const work of this.#options.works) {
         const startedAt = performance.now();
+        this.#processors = pinLoad(work.isUnpinned === true ? 0 : MEMBERS);
+        isPinned &&= this.#processors > 0;
         await this.#rounds(work);
         this.#seconds.set(work.name, (performance.now() - startedAt) / 1000);
       }
@@ -81,7 +85,6 @@ export class Bench {
       remove();
       process.off('exit', remove);
     }
-    const isPinned = this.#processors > 0;
     return { samples: this.#samples, failures: this.#failures, seconds: this.#seconds, isPinned };
   }
 
@@ -109,13 +112,15 @@ export class Bench {
   }
 
   async #stage(side: Side, pass: Pass): Promise<Stage> {
-    const { isQuick, keys } = this.#options;
+    const { isQuick, keys, scale, minutes } = this.#options;
     const files = join(this.#root, 'files');
     await mkdir(files, { recursive: true });
     return {
       side,
       isQuick,
       keys,
+      scale,
+      minutes,
       pass,
       file: async (name, bytes) => {
         const path = join(files, name);
@@ -226,17 +231,12 @@ function reasonOf(error: unknown): string {
 }
 
 /**
- * Keeps this process and all it starts off the processors of the servers: one for each member of a cluster, as long as
- * one is left for the load. Gives how many these are; none if there is but one processor, or no taskset.
+ * Reserves the first cores for `servers` servers, as long as one is left, and pins this process and its future children
+ * to the others. Returns the number of reserved cores: none with one core or without taskset.
  */
-function pinLoad(): number {
-  const processors = cpus().length;
-  const ofServers = Math.min(MEMBERS, processors - 1);
-  if (ofServers === 0) return 0;
-  try {
-    execFileSync('taskset', ['-acp', `${ofServers}-${processors - 1}`, String(process.pid)], { stdio: 'ignore' });
-    return ofServers;
-  } catch {
-    return 0;
-  }
+function pinLoad(servers: number): number {
+  const cores = cpus().length;
+  const reserved = Math.min(servers, cores - 1);
+  const { status } = spawnSync('taskset', ['-acp', `${reserved}-${cores - 1}`, String(process.pid)], { stdio: 'ignore' });
+  return status === 0 ? reserved : 0;
 }

@@ -24,12 +24,12 @@ export function loadAverage(): number {
 /** `loadBefore` is the load average before anything was started. */
 export function describeMachine(directory: string, isPinned: boolean, loadBefore: number): string {
   const type = statfsSync(directory).type;
-  const cores = isPinned ? 'each server alone on one of them' : 'NOT one of them for each server alone';
+  const cores = isPinned ? 'each server pinned to one' : 'nothing pinned';
   return [
     new Date().toISOString().slice(0, 10),
     `Node ${process.version}`,
     etcdVersion(),
-    `${cpus().length} processors (${cores}): ${cpus()[0]?.model.trim() ?? 'unknown'}`,
+    `${cpus().length} cores (${cores}): ${cpus()[0]?.model.trim() ?? 'unknown'}`,
     `${Math.round(totalmem() / 1e9)} GB`,
     `Linux ${release()}`,
     `data on ${FILE_SYSTEMS[type] ?? `a file system of type ${type.toString(16)}`}`,

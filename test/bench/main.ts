@@ -2,10 +2,6 @@
  * npm run bench: this node against the etcd on the PATH, on the same work, the same machine and the same disk, in one
  * run.
  *
- *     npm run bench -- [--quick] [--only puts,fanout] [--rounds 1] [--keys 1000000] [--side ours]
- *                      [--server 'node --v8-pool-size=0 dist/cli/main.js']
- *                      [--dir /var/tmp] [--port 24700] [--write] [--json file]
- *
  * Prints a table. With --write its main rows replace those in docs/performance.md that name this command. Ends with 1
  * if anything failed. One round of all takes ten minutes.
  */
@@ -26,6 +22,7 @@ import { cluster } from './work-cluster.ts';
 import { consolePages } from './work-console.ts';
 import { embedded } from './work-embedded.ts';
 import { delay, fanout } from './work-fanout.ts';
+import { kubernetes, soak, valueSizes } from './work-kubernetes.ts';
 import { leaseEnds, leases } from './work-leases.ts';
 import { memory } from './work-memory.ts';
 import { million } from './work-million.ts';
@@ -63,9 +60,10 @@ const WORKS: readonly Work[] = [
   embedded,
 ];
 /** Only by --only. */
-const WORKS_ON_REQUEST: readonly Work[] = [million, size, replica, consolePages];
+const WORKS_ON_REQUEST: readonly Work[] = [...kubernetes, ...valueSizes, soak, million, size, replica, consolePages];
 
-const USAGE = `npm run bench -- [--quick] [--only puts,fanout] [--rounds 1] [--keys 1000000] [--side ours]
+const USAGE = `npm run bench -- [--quick] [--only puts,fanout] [--rounds 1] [--side ours]
+                 [--keys 1000000] [--scale 1] [--minutes 20]
                  [--server 'node --v8-pool-size=0 dist/cli/main.js'] [--dir /var/tmp] [--port 24700] [--write] [--json file]
 `;
 
@@ -77,6 +75,8 @@ const { values } = parsedOrUsage(
         only: { type: 'string' },
         rounds: { type: 'string' },
         keys: { type: 'string' },
+        scale: { type: 'string', default: '1' },
+        minutes: { type: 'string', default: '20' },
         side: { type: 'string' },
         server: { type: 'string' },
         dir: { type: 'string', default: tmpdir() },
@@ -91,7 +91,8 @@ const { values } = parsedOrUsage(
 function optionsOf(): BenchOptions {
   const only = values.only?.split(',');
   const all = [...WORKS, ...WORKS_ON_REQUEST];
-  const unknown = only?.find((name) => !all.some((work) => work.name === name));
+  const isNamed = (work: Work, name: string): boolean => work.name === name || work.name.startsWith(`${name}-`);
+  const unknown = only?.find((name) => !all.some((work) => isNamed(work, name)));
   if (unknown !== undefined) throw new Error(`--only: no ${unknown}, but ${all.map(({ name }) => name).join(', ')}`);
   if (values.side !== undefined && values.side !== 'ours' && values.side !== 'etcd') {
     throw new Error(`--side: ours or etcd, not ${values.side}`);
@@ -99,14 +100,22 @@ function optionsOf(): BenchOptions {
   return {
     commands: { ours: values.server?.split(/\s+/) ?? OURS, etcd: ['etcd'] },
     sides: values.side === undefined ? ['etcd', 'ours'] : [values.side],
-    works: only === undefined ? WORKS : all.filter(({ name }) => only.includes(name)),
+    works: only === undefined ? WORKS : all.filter((work) => only.some((name) => isNamed(work, name))),
     rounds: wholeNumber('--rounds', values.rounds ?? '1', 1),
     isQuick: values.quick,
     keys: wholeNumber('--keys', values.keys ?? (values.quick ? '1000' : '1000000'), 1),
+    scale: positive('--scale', values.scale),
+    minutes: positive('--minutes', values.minutes),
     directory: values.dir,
     port: wholeNumber('--port', values.port, 1),
     progress: (text) => process.stderr.write(`${text}\n`),
   };
+}
+
+function positive(flag: string, text: string): number {
+  const value = Number(text);
+  if (!Number.isFinite(value) || value <= 0) throw new Error(`${flag}: a positive number, not ${text}`);
+  return value;
 }
 
 /** The rounds of the works that were done. */
@@ -130,7 +139,9 @@ const loadBefore = loadAverage();
 const { samples, failures, seconds, isPinned } = await new Bench(options).run();
 const rows = rowsOf(samples);
 const machine = `${describeMachine(options.directory, isPinned, loadBefore)}; rounds: ${roundsAtMost()}.`;
-process.stdout.write(`\n${machine}\n\n${tableOf(rows)}\n${timesOf(seconds)}\n`);
+const titles = [...new Set(rows.map(({ title }) => title))];
+const tables = titles.map((title) => `${title}\n${tableOf(rows.filter((row) => row.title === title))}`);
+process.stdout.write(`\n${machine}\n\n${tables.join('\n')}\n${timesOf(seconds)}\n`);
 if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify({ rows, failures }, undefined, 2)}\n`);
 if (values.write && failures.length === 0) {
   const page = withTable(readFileSync(RESULTS, 'utf8'), `${machine}\n\n${pageOf(rows)}`, values.only);

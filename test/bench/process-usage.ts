@@ -16,6 +16,13 @@ export function processorMs(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
 }
 
+/** Bytes that it has caused to be written to storage, counted when a page becomes dirty. */
+export function writtenBytes(pid: number): number {
+  const bytes = /^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))?.[1];
+  if (bytes === undefined) throw new Error(`/proc/${pid}/io has no write_bytes`);
+  return Number(bytes);
+}
+
 /** Memory of its own that is in RAM, without mapped files and shared memory: RssAnon, bytes. */
 export function memoryBytes(pid: number): number {
   const kilobytes = /^RssAnon:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1];

@@ -26,11 +26,12 @@ export interface Row {
   readonly isAside: boolean;
 }
 
-/** A row for each measure, in the order of their first samples. */
+/** A row for each measure of each work, in the order of their first samples. */
 export function rowsOf(samples: readonly Sample[]): Row[] {
   const byMeasure = new Map<string, Sample[]>();
   for (const sample of samples) {
-    byMeasure.set(sample.measure, [...(byMeasure.get(sample.measure) ?? []), sample]);
+    const key = `${sample.title}\n${sample.measure}`;
+    byMeasure.set(key, [...(byMeasure.get(key) ?? []), sample]);
   }
   return [...byMeasure.values()].map((all) => {
     const { measure, unit, better, goal, title, isAside = false } = present(all[0], 'a sample of the measure');

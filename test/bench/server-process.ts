@@ -131,6 +131,10 @@ export class BenchServer implements AsyncDisposable {
     return programOf(this.options.command) === 'node';
   }
 
+  get isRunning(): boolean {
+    return this.#child.exitCode === null && this.#child.signalCode === null;
+  }
+
   get processorMs(): number {
     return processorMs(this.pid);
   }
@@ -158,7 +162,7 @@ export class BenchServer implements AsyncDisposable {
   /** Asks it to end, and makes it end if it does not. */
   async stop(): Promise<void> {
     process.off('exit', this.#endWithUs);
-    if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
+    if (!this.isRunning) return;
     const exited = once(this.#child, 'exit');
     this.#child.kill('SIGTERM');
     const timer = setTimeout(() => this.#child.kill('SIGKILL'), STOP_WITHIN_MS);
@@ -169,7 +173,7 @@ export class BenchServer implements AsyncDisposable {
   /** Sends SIGKILL. Resolves when the process is gone. */
   async kill(): Promise<void> {
     process.off('exit', this.#endWithUs);
-    if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
+    if (!this.isRunning) return;
     const exited = once(this.#child, 'exit');
     this.#child.kill('SIGKILL');
     await exited;

@@ -6,7 +6,7 @@ import type { BenchServer, Side } from './server-process.ts';
 import type { Pass } from './turns.ts';
 
 export interface Work {
-  /** For --only. */
+  /** For --only, which also takes the part before a hyphen for all works that share it. */
   readonly name: string;
   /** The heading of its rows. */
   readonly title: string;
@@ -14,6 +14,8 @@ export interface Work {
   readonly roundsMax?: number;
   /** For a work that is no race. */
   readonly onlySide?: Side;
+  /** Servers and load share all cores. By default each server is pinned to one, and the load to the others. */
+  readonly isUnpinned?: boolean;
   /** One round on one side, which is the only one at work meanwhile. Throws if anything fails or an answer is wrong. */
   run(stage: Stage): Promise<Measured[]>;
 }
@@ -28,6 +30,10 @@ export interface Stage {
   readonly isQuick: boolean;
   /** How many keys the start-up work loads. */
   readonly keys: number;
+  /** Multiplies the number of objects in Kubernetes' load. */
+  readonly scale: number;
+  /** The length of the soak. */
+  readonly minutes: number;
   /** Lets the other side do its next step. This side's servers keep running, so they must be idle. */
   readonly pass: Pass;
   /** Makes the file and gives its path; it is gone after the round. */
