@@ -48,10 +48,11 @@ export interface RaftLogOptions {
 }
 
 /**
- * How much of the log is kept, in memory and on disk, for a follower that is away, when the connected ones have it. If
- * the follower needs more, it gets a snapshot.
+ * How much of the log is kept, in memory and on disk, for a follower that is unreachable. If it needs more, it gets a
+ * snapshot. A sole member keeps little: only a future member could use the entries.
  */
 const CATCH_UP_BYTES_MAX = 64 * 1024 * 1024;
+const CATCH_UP_BYTES_ALONE_MAX = 1024 * 1024;
 
 /** How long a commit waits for entries that take it along to members where nobody waits for it. */
 const COMMIT_WAIT_MS = 2;
@@ -251,8 +252,11 @@ export class RaftLog implements ReplicatedLog {
   #releasable(stored: number): number {
     const { catchUpEntries, transport } = this.#options;
     // Connected followers get what they lack, whatever its size. For the others, the kept bytes are limited.
-    const followers = this.#raft.status().progress.filter(({ id }) => transport.isConnected(id));
-    const small = Math.min(this.#raft.indexBefore(stored, CATCH_UP_BYTES_MAX), ...followers.map(({ match }) => match));
+    const { configuration, progress } = this.#raft.status();
+    const followers = progress.filter(({ id }) => transport.isConnected(id));
+    const isAlone = configuration.voters.length + configuration.learners.length === 1;
+    const bytesMax = isAlone ? CATCH_UP_BYTES_ALONE_MAX : CATCH_UP_BYTES_MAX;
+    const small = Math.min(this.#raft.indexBefore(stored, bytesMax), ...followers.map(({ match }) => match));
     // A follower that receives a snapshot continues with the entry behind it.
     const behind = followers.filter(({ id, match }) => this.#comesCloser(id, stored - match));
     return Math.min(Math.max(stored - catchUpEntries, small), ...this.#sending, ...behind.map(({ match }) => match));
