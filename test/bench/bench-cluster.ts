@@ -9,10 +9,10 @@ import { BenchServer, peerUrlOf, type ServerOptions } from './server-process.ts'
 
 export const MEMBERS = 3;
 const AGREED_WITHIN_MS = 30_000;
-const ASK_EVERY_MS = 10;
+const POLL_MS = 10;
 
 /** Where a member runs: all else is the same for all. */
-export type MemberPlace = Pick<ServerOptions, 'dataDir' | 'clientPort' | 'processor'>;
+export type MemberLocation = Pick<ServerOptions, 'dataDir' | 'clientPort' | 'core'>;
 
 export class BenchCluster implements AsyncDisposable {
   readonly #members: BenchServer[];
@@ -24,11 +24,11 @@ export class BenchCluster implements AsyncDisposable {
   /** Resolves when all members know who leads. */
   static async start(
     options: Pick<ServerOptions, 'side' | 'command' | 'settleMs'>,
-    places: readonly MemberPlace[],
+    locations: readonly MemberLocation[],
   ): Promise<BenchCluster> {
-    const initialCluster = places.map(({ clientPort }, i) => `${nameOf(i)}=${peerUrlOf(clientPort)}`).join();
-    const starts = places.map((place, i) =>
-      BenchServer.start({ ...options, ...place, place: { name: nameOf(i), initialCluster }, isReady: hasLeader }),
+    const initialCluster = locations.map(({ clientPort }, i) => `${nameOf(i)}=${peerUrlOf(clientPort)}`).join();
+    const starts = locations.map((location, i) =>
+      BenchServer.start({ ...options, ...location, membership: { name: nameOf(i), initialCluster }, isReady: hasLeader }),
     );
     const started = await Promise.allSettled(starts);
     const members = started.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
@@ -44,8 +44,8 @@ export class BenchCluster implements AsyncDisposable {
   }
 
   /** The CPU time of all members. */
-  get processorMs(): number {
-    return this.#members.reduce((sum, member) => sum + member.processorMs, 0);
+  get cpuMs(): number {
+    return this.#members.reduce((sum, member) => sum + member.cpuMs, 0);
   }
 
   /** The leader, when every member names the same one. */
@@ -56,7 +56,7 @@ export class BenchCluster implements AsyncDisposable {
       const leaders = new Set(said.map((status) => status?.leader ?? 0n));
       const leader = this.#members[said.findIndex((status) => status?.isLeader === true)];
       if (leaders.size === 1 && leader !== undefined) return leader;
-      await sleep(ASK_EVERY_MS);
+      await sleep(POLL_MS);
     }
     throw new Error(`the members did not agree on a leader within ${AGREED_WITHIN_MS} ms`);
   }

@@ -14,7 +14,7 @@ import { isListening } from '../../cluster/process/index.ts';
 import { etcdserverpb } from '../../src/gen/etcd.js';
 import { takePorts } from '../support/ports.ts';
 import { hasEtcd } from '../support/servers.ts';
-import { longestHoldMs } from './event-loop-hold.ts';
+import { longestPauseMs } from './event-loop-pause.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
 import { hasH2Load } from './load-h2load.ts';
 import { call, PUT_PATH, revisionOf } from './raw-call.ts';
@@ -55,11 +55,11 @@ function missing(): string | undefined {
   return hasH2Load() ? undefined : 'h2load is not installed: apt-get install nghttp2-client';
 }
 
-/** The works that keep a fixed rate (delay, slow-watcher) fail on an overloaded machine, so they are left out. */
+/** The works that keep a fixed rate (latency, slow-watcher) fail on an overloaded machine, so they are left out. */
 const WORKS = [
   'kubernetes-encrypted',
   'soak',
-  'calm',
+  'light-load',
   'cluster',
   'ranges',
   'fanout',
@@ -135,7 +135,7 @@ test('a run of both sides compares them', { timeout: BENCH_WITHIN_MS }, async ({
 test('a bench that is stopped ends its server and removes its files', async ({ skip }) => {
   const why = missing();
   if (why !== undefined) skip(why);
-  const child = bench('--only', 'delay', '--side', 'etcd');
+  const child = bench('--only', 'latency', '--side', 'etcd');
   const closed = once(child, 'close');
   while (!(await isListening(PORT))) await sleep(10);
   child.kill('SIGTERM');
@@ -153,7 +153,7 @@ test('a rejection with HTTP 200 is not counted as a success', async ({ skip }) =
     command: ['etcd'],
     dataDir: join(directory, 'calls'),
     clientPort: PORT,
-    processor: undefined,
+    core: undefined,
     settleMs: 10,
   });
   const before = await revisionOf(server.port);
@@ -165,7 +165,7 @@ test('a rejection with HTTP 200 is not counted as a success', async ({ skip }) =
   expect(await revisionOf(server.port)).toBe(before + 1);
 });
 
-test('jobs run in turns, never two at once, and the longer one goes on alone', async () => {
+test('jobs run in turns, never two at once, and the longer one continues alone', async () => {
   const seen: string[] = [];
   const job = (name: string, steps: number) => async (pass: Pass) => {
     for (let step = 0; step < steps; step++) {
@@ -179,12 +179,12 @@ test('jobs run in turns, never two at once, and the longer one goes on alone', a
   expect(seen.join('')).toBe('a()b()a()b()b()b()');
 });
 
-test('quantiles of the histogram are those of the sorted delays, to one part in 64', () => {
+test('quantiles of the histogram are those of the sorted latencies, to one part in 64', () => {
   const histogram = new LatencyHistogram();
-  const delays = Array.from({ length: 10_000 }, (_, i) => Math.round((i + 1) ** 2 / 7) / 1000);
-  for (const ms of delays) histogram.add(ms, 1);
+  const latencies = Array.from({ length: 10_000 }, (_, i) => Math.round((i + 1) ** 2 / 7) / 1000);
+  for (const ms of latencies) histogram.add(ms, 1);
   for (const share of [0.001, 0.5, 0.9, 0.99, 0.999, 1]) {
-    const exact = delays[Math.ceil(share * delays.length) - 1] ?? 0;
+    const exact = latencies[Math.ceil(share * latencies.length) - 1] ?? 0;
     const quantile = histogram.quantileMs(share);
     expect(quantile, String(share)).toBeLessThanOrEqual(exact);
     expect(quantile, String(share)).toBeGreaterThanOrEqual(exact * (1 - 1 / 64) - 0.001);
@@ -192,19 +192,19 @@ test('quantiles of the histogram are those of the sorted delays, to one part in 
   expect(new LatencyHistogram().quantileMs(0.5)).toBe(0);
 });
 
-test('the longest hold of the event loop is bounded by its bucket and by the sum', () => {
+test('the longest event-loop pause is bounded by its bucket and by the sum', () => {
   const name = 'watchraft_event_loop_delay_seconds';
   const metrics = (counts: readonly number[], sum: number): string =>
     [
       ...['0.001', '0.002', '0.004', '+Inf'].map((le, i) => `${name}_bucket{le="${le}"} ${counts[i]}`),
       `${name}_sum ${sum}`,
     ].join('\n');
-  expect(longestHoldMs(metrics([5, 7, 7, 7], 0.009))).toBe(2);
-  expect(longestHoldMs(metrics([5, 7, 8, 8], 1))).toBe(4);
-  expect(longestHoldMs(metrics([5, 7, 8, 9], 1.5))).toBe(1500);
-  expect(longestHoldMs(metrics([6, 8, 9, 9], 1.003), metrics([5, 7, 8, 8], 1))).toBe(1);
-  expect(longestHoldMs(metrics([5, 8, 9, 9], 1.003), metrics([5, 7, 8, 8], 1))).toBe(2);
-  expect(longestHoldMs('etcd_server_has_leader 1\n')).toBeUndefined();
+  expect(longestPauseMs(metrics([5, 7, 7, 7], 0.009))).toBe(2);
+  expect(longestPauseMs(metrics([5, 7, 8, 8], 1))).toBe(4);
+  expect(longestPauseMs(metrics([5, 7, 8, 9], 1.5))).toBe(1500);
+  expect(longestPauseMs(metrics([6, 8, 9, 9], 1.003), metrics([5, 7, 8, 8], 1))).toBe(1);
+  expect(longestPauseMs(metrics([5, 8, 9, 9], 1.003), metrics([5, 7, 8, 8], 1))).toBe(2);
+  expect(longestPauseMs('etcd_server_has_leader 1\n')).toBeUndefined();
 });
 
 test('the table has medians, spreads and ratios of medians that are above 1 when ours is better', () => {
@@ -213,32 +213,32 @@ test('the table has medians, spreads and ratios of medians that are above 1 when
     { ...more('puts', '1/s', 1000), side: 'etcd', title: 'Puts' },
     { ...more('puts', '1/s', 1000), side: 'ours', title: 'Puts' },
     { ...more('puts', '1/s', 2000), side: 'ours', title: 'Puts' },
-    { ...less('delay', 'ms', 4), side: 'ours', title: 'Delays' },
-    { ...less('delay', 'ms', 1), side: 'etcd', title: 'Delays' },
-    { ...less('delay', 'ms', 3), side: 'etcd', title: 'Delays' },
-    { ...aside(less('hold', 'ms', 8)), side: 'ours', title: 'Delays' },
+    { ...less('latency', 'ms', 4), side: 'ours', title: 'Latencies' },
+    { ...less('latency', 'ms', 1), side: 'etcd', title: 'Latencies' },
+    { ...less('latency', 'ms', 3), side: 'etcd', title: 'Latencies' },
+    { ...aside(less('hold', 'ms', 8)), side: 'ours', title: 'Latencies' },
     { ...less('stop', 's', 1), side: 'ours', title: 'Ours' },
   ]);
   const table = [
     '| work | unit | watchraft | etcd | times better | goal |',
     '| --- | --- | ---: | ---: | ---: | ---: |',
     '| puts | 1/s | 2,000 (1,000 – 3,000) | 1,000 | 2 | 1.5 |',
-    '| delay | ms | 4 | 2 (1 – 3) | 0.5 |  |',
+    '| latency | ms | 4 | 2 (1 – 3) | 0.5 |  |',
     '| hold | ms | 8 |  |  |  |',
     '| stop | s | 1 |  |  |  |',
     '',
   ];
   expect(tableOf(rows)).toBe(table.join('\n'));
-  const [puts = '', delays = '', ours = ''] = [
+  const [puts = '', latencies = '', ours = ''] = [
     [
       '|  | watchraft | etcd | times better |',
       '| --- | ---: | ---: | ---: |',
       '| puts | 2,000/s (1,000 – 3,000) | 1,000/s | 2 |',
     ],
-    ['|  | watchraft | etcd | times better |', '| --- | ---: | ---: | ---: |', '| delay | 4 ms | 2 ms (1 – 3) | 0.5 |'],
+    ['|  | watchraft | etcd | times better |', '| --- | ---: | ---: | ---: |', '| latency | 4 ms | 2 ms (1 – 3) | 0.5 |'],
     ['|  | watchraft |', '| --- | ---: |', '| stop | 1 s |'],
   ].map((lines) => `${lines.join('\n')}\n`);
-  expect(pageOf(rows)).toBe(`### Puts\n\n${puts}\n### Delays\n\n${delays}\n### Ours\n\n${ours}`);
+  expect(pageOf(rows)).toBe(`### Puts\n\n${puts}\n### Latencies\n\n${latencies}\n### Ours\n\n${ours}`);
   expect(pageOf(rows.slice(0, 1))).toBe(puts);
   const seconds = new Map([
     ['puts', 58.6],

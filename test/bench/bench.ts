@@ -1,6 +1,6 @@
 /**
  * The run: every work on both sides, interleaved (A B, B A, A B …), so that what drifts on the machine drifts for both.
- * A side is alone with its work: its server is started for it and stopped after it, on a processor of its own if there
+ * A side is alone with its work: its server is started for it and stopped after it, on a core of its own if there
  * are several, and the load on the others. Members of a cluster have one each if there are enough, and share what there
  * is if not. A work whose servers are idle between its steps can let the sides take turns step by step (Stage.pass).
  */
@@ -32,7 +32,7 @@ export interface BenchOptions {
   readonly directory: string;
   /** The first of a hundred ports that may be used. */
   readonly port: number;
-  /** Told what goes on. */
+  /** Receives progress messages. */
   readonly progress: (text: string) => void;
 }
 
@@ -41,7 +41,7 @@ export interface BenchResult {
   readonly failures: readonly string[];
   /** How long each work took in all, in the order in which they were done. */
   readonly seconds: ReadonlyMap<string, number>;
-  /** Whether each server had a processor of its own. */
+  /** Whether each server had a core of its own. */
   readonly isPinned: boolean;
 }
 
@@ -59,14 +59,14 @@ export class Bench {
   readonly #portOf = new Map<string, number>();
   #root = '';
   #servers = 0;
-  /** How many processors, from 0 on, are the servers'. */
-  #processors = 0;
+  /** How many cores, from 0 on, are the servers'. */
+  #cores = 0;
 
   constructor(options: BenchOptions) {
     this.#options = options;
   }
 
-  /** Runs all of it. A round that fails is noted, and the others go on. */
+  /** Runs all of it. A round that fails is noted, and the others continue. */
   async run(): Promise<BenchResult> {
     let isPinned = true;
     this.#root = await mkdtemp(join(this.#options.directory, 'watchraft-bench-'));
@@ -76,8 +76,8 @@ export class Bench {
     try {
       for (const work of this.#options.works) {
         const startedAt = performance.now();
-        this.#processors = pinLoad(work.isUnpinned === true ? 0 : MEMBERS);
-        isPinned &&= this.#processors > 0;
+        this.#cores = pinLoad(work.isUnpinned === true ? 0 : MEMBERS);
+        isPinned &&= this.#cores > 0;
         await this.#rounds(work);
         this.#seconds.set(work.name, (performance.now() - startedAt) / 1000);
       }
@@ -138,9 +138,9 @@ export class Bench {
         this.#onNewDirectory(side, (dataDir) => withLearner(of, { dataDir, clientPort: this.#nextPort() }, use)),
       withFront: (front, use) =>
         this.#onNewDirectory(side, async (directory) => {
-          const options = { ...this.#base('etcd'), processor: this.#processorOf(0) };
-          const place = { dataDir: join(directory, 'etcd'), clientPort: this.#nextPort() };
-          await using upstream = await BenchServer.start({ ...options, ...place });
+          const options = { ...this.#base('etcd'), core: this.#coreOf(0) };
+          const location = { dataDir: join(directory, 'etcd'), clientPort: this.#nextPort() };
+          await using upstream = await BenchServer.start({ ...options, ...location });
           if (front === 'none') return await use(upstream, upstream);
           const clientPort = this.#nextPort();
           const dataDir = join(directory, front);
@@ -151,12 +151,12 @@ export class Bench {
         }),
       withCluster: (use) =>
         this.#onNewDirectory(side, async (directory) => {
-          const places = Array.from({ length: MEMBERS }, (_, i) => ({
+          const locations = Array.from({ length: MEMBERS }, (_, i) => ({
             dataDir: join(directory, String(i)),
             clientPort: this.#nextPort(),
-            processor: this.#processorOf(i),
+            core: this.#coreOf(i),
           }));
-          await using cluster = await BenchCluster.start(this.#base(side), places);
+          await using cluster = await BenchCluster.start(this.#base(side), locations);
           return await use(cluster);
         }),
     };
@@ -179,8 +179,8 @@ export class Bench {
   ): Promise<T> {
     const clientPort = this.#portOf.get(dataDir) ?? this.#nextPort();
     this.#portOf.set(dataDir, clientPort);
-    const place = { dataDir, clientPort, processor: this.#processorOf(0), tls };
-    await using server = await BenchServer.start({ ...this.#base(side), ...place });
+    const location = { dataDir, clientPort, core: this.#coreOf(0), tls };
+    await using server = await BenchServer.start({ ...this.#base(side), ...location });
     // Without the await the server would be stopped before it is used.
     return await use(server);
   }
@@ -196,8 +196,8 @@ export class Bench {
     return this.#options.port + offset;
   }
 
-  #processorOf(index: number): number | undefined {
-    return this.#processors === 0 ? undefined : index % this.#processors;
+  #coreOf(index: number): number | undefined {
+    return this.#cores === 0 ? undefined : index % this.#cores;
   }
 }
 
@@ -214,7 +214,7 @@ function frontFlags(
   return ['replica', `--upstream=http://${upstream}`, listen, `--data-dir=${dataDir}`, '--log-level=warn'];
 }
 
-/** Its authority is not checked: h2load accepts any. */
+/** Its CA is not checked: h2load accepts any. */
 async function certificateFiles(directory: string): Promise<{ readonly certFile: string; readonly keyFile: string }> {
   const authority = await Authority.make('bench');
   const { cert, key } = await authority.issue({ commonName: 'bench', hosts: ['127.0.0.1', 'localhost'] });

@@ -76,7 +76,7 @@ export function httpHeaders(method: string, path: string): Buffer {
   return Buffer.concat([literal(2, method), Buffer.of(0x86), literal(4, path), literal(1, 'x')]);
 }
 
-/** A field without indexing; its name is a place in the static table or written out. */
+/** A field without indexing; its name is an index into the static table or written out. */
 export function literal(name: number | string, value: string): Buffer {
   const parts = typeof name === 'number' ? [integer(name, 4)] : [integer(0, 4), text(name)];
   return Buffer.concat([...parts, text(value)]);

@@ -1,6 +1,6 @@
 /**
- * Millions of delays in a few kilobytes: counts in classes that are 1/64 wide of what they hold, from 1 us to over an
- * hour.
+ * Millions of latencies in a few kilobytes: counts in classes that are 1/64 wide of what they hold, from 1 us to over
+ * an hour.
  *
  *     us:      0, 1, 2 … 127 | 128, 130 … 254 | 256, 260 … 508 | …        64 classes for each doubling
  */
@@ -8,7 +8,7 @@
 const CLASSES_PER_DOUBLING = 64;
 const LIMIT_US = 2 ** 32 - 1;
 
-/** How many delays are in which class: a histogram that crosses a process boundary. */
+/** How many latencies are in which class: a histogram that crosses a process boundary. */
 export type LatencyCounts = readonly (readonly [index: number, count: number])[];
 
 export class LatencyHistogram {
@@ -30,13 +30,13 @@ export class LatencyHistogram {
     return this.#count;
   }
 
-  /** Counts `count` delays of so many milliseconds. */
+  /** Counts `count` latencies of so many milliseconds. */
   add(ms: number, count: number): void {
     const us = Math.min(Math.max(Math.round(ms * 1000), 0), LIMIT_US);
     this.#addTo(classOf(us), count);
   }
 
-  /** The delay, in milliseconds, that this share of all (0 to 1) did not exceed; 0 if there are none. */
+  /** The latency, in milliseconds, that this share of all (0 to 1) did not exceed; 0 if there are none. */
   quantileMs(share: number): number {
     const wanted = share * this.#count;
     let counted = 0;

@@ -6,7 +6,7 @@ import { ALONE, BenchServer, peerUrlOf, type ServerOptions } from './server-proc
 
 const NAME = 'learner';
 
-/** It runs on the processor of `member`. After `use` it is ended and removed. */
+/** It runs on the core of `member`. After `use` it is ended and removed. */
 export async function withLearner<T>(
   member: BenchServer,
   { dataDir, clientPort }: Pick<ServerOptions, 'dataDir' | 'clientPort'>,
@@ -20,7 +20,7 @@ export async function withLearner<T>(
     ...member.options,
     dataDir,
     clientPort,
-    place: { name: NAME, initialCluster, joins: true },
+    membership: { name: NAME, initialCluster, joins: true },
     isReady: (port) =>
       statusOf(port).then(
         (status) => status.revision >= revision,

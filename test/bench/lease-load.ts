@@ -1,10 +1,10 @@
 /**
  * Leases over one raw connection: many granted or revoked, so many calls in flight at all times; and keepalives on one
- * stream, whose answers come in the order of the questions, so that a queue of times is enough to tell how long each
+ * stream, whose responses come in the order of the requests, so that a queue of times is enough to tell how long each
  * took.
  *
  *     sent       1 2 3 4 5      leases, in turn
- *     answered   1 2            each with its TTL
+ *     acknowledged   1 2            each with its TTL
  */
 
 import { encodeLeaseGrant, encodeLeaseKeepAlive, encodeLeaseRevoke, ProtoReader } from '../../src/codec/index.ts';
@@ -38,24 +38,24 @@ async function forEachLease(plan: LeasePlan, path: string, requestOf: (id: numbe
   const { port, leases, inFlight } = plan;
   const headers = requestHeaders(path, `127.0.0.1:${port}`);
   const connection = await RawConnection.open(port);
-  let asked = 0;
-  let answered = 0;
+  let sent = 0;
+  let acknowledged = 0;
   try {
     await new Promise<void>((resolve, reject) => {
       const sink: Sink = {
         message: () => {},
         ended: (messages, connectionError) => {
           if (messages === 0) reject(connectionError ?? new Error(`${path}: the call failed`));
-          else if (++answered === leases) resolve();
-          else ask();
+          else if (++acknowledged === leases) resolve();
+          else send();
         },
       };
-      const ask = (): void => {
-        if (asked === leases) return;
-        asked += 1;
-        connection.send(connection.openStream(headers, 'initial', sink), grpcMessage(requestOf(asked)), true);
+      const send = (): void => {
+        if (sent === leases) return;
+        sent += 1;
+        connection.send(connection.openStream(headers, 'initial', sink), grpcMessage(requestOf(sent)), true);
       };
-      for (let i = 0; i < inFlight; i++) ask();
+      for (let i = 0; i < inFlight; i++) send();
       connection.flush();
     });
   } finally {
@@ -64,9 +64,9 @@ async function forEachLease(plan: LeasePlan, path: string, requestOf: (id: numbe
 }
 
 export class KeepAliveLoad implements Sink {
-  /** Keepalives that were answered with their lease's TTL. */
-  answered = 0;
-  /** Milliseconds from the question to the answer. */
+  /** Keepalives that were acknowledged with their lease's TTL. */
+  acknowledged = 0;
+  /** Milliseconds from the request to the response. */
   longestMs = 0;
   readonly #plan: LeasePlan;
   readonly #failed: (error: Error) => void;
@@ -76,7 +76,7 @@ export class KeepAliveLoad implements Sink {
   readonly #messages: readonly Buffer[];
   readonly #sentAt: Float64Array;
   #sent = 0;
-  /** With this many sent there are no more: an answer is not followed by a question. */
+  /** With this many sent there are no more: a response is not followed by a request. */
   #until = 0;
   #isOpen = true;
   #drained: (() => void) | undefined;
@@ -91,31 +91,31 @@ export class KeepAliveLoad implements Sink {
   }
 
   /**
-   * `failed`: the stream is over, or an answer is not the one that is due. At most one answer a lease may be waited
+   * `failed`: the stream is over, or a response is not the one that is due. At most one response a lease may be waited
    * for.
    */
   static async open(plan: LeasePlan, failed: (error: Error) => void): Promise<KeepAliveLoad> {
     return new KeepAliveLoad(plan, await RawConnection.open(plan.port), failed);
   }
 
-  /** Asks once for every lease, all at once, and resolves when all are answered. */
+  /** Sends one keepalive for every lease, all at once, and resolves when all are acknowledged. */
   async round(): Promise<void> {
     this.#until = this.#sent + this.#plan.leases;
-    while (this.#sent < this.#until) this.#ask();
+    while (this.#sent < this.#until) this.#send();
     this.#connection.flush();
-    await this.#answeredAll();
+    await this.#allAcknowledged();
   }
 
   /** Keeps this many requests in flight until it is stopped. */
   start(): void {
     this.#until = Number.POSITIVE_INFINITY;
-    for (let i = 0; i < this.#plan.inFlight; i++) this.#ask();
+    for (let i = 0; i < this.#plan.inFlight; i++) this.#send();
     this.#connection.flush();
   }
 
   stop(): Promise<void> {
     this.#until = this.#sent;
-    return this.#answeredAll();
+    return this.#allAcknowledged();
   }
 
   close(): void {
@@ -124,37 +124,37 @@ export class KeepAliveLoad implements Sink {
   }
 
   message(bytes: DataView, start: number, end: number, readAt: number): void {
-    const turn = this.answered % this.#plan.leases;
-    const { id, ttl } = answerIn(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start));
+    const turn = this.acknowledged % this.#plan.leases;
+    const { id, ttl } = responseIn(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start));
     if (id !== turn + 1 || ttl !== this.#plan.ttlSeconds) {
-      this.#failed(new Error(`lease ${turn + 1} is kept alive: the answer is TTL ${ttl} of lease ${id}`));
+      this.#failed(new Error(`lease ${turn + 1} is kept alive: the response is TTL ${ttl} of lease ${id}`));
       return;
     }
     this.longestMs = Math.max(this.longestMs, readAt - (this.#sentAt[turn] ?? 0));
-    this.answered += 1;
-    if (this.#sent < this.#until) this.#ask();
-    else if (this.answered === this.#sent) this.#drained?.();
+    this.acknowledged += 1;
+    if (this.#sent < this.#until) this.#send();
+    else if (this.acknowledged === this.#sent) this.#drained?.();
   }
 
   ended(_messages: number, connectionError?: Error): void {
     if (this.#isOpen) this.#failed(connectionError ?? new Error('the stream of keepalives has ended'));
   }
 
-  #ask(): void {
+  #send(): void {
     const turn = this.#sent % this.#plan.leases;
     this.#sentAt[turn] = performance.now();
     this.#sent += 1;
     this.#connection.send(this.#stream, this.#messages[turn] ?? Buffer.alloc(0), false);
   }
 
-  async #answeredAll(): Promise<void> {
-    if (this.answered < this.#sent) await new Promise<void>((resolve) => (this.#drained = resolve));
+  async #allAcknowledged(): Promise<void> {
+    if (this.acknowledged < this.#sent) await new Promise<void>((resolve) => (this.#drained = resolve));
     this.#drained = undefined;
   }
 }
 
 /** LeaseKeepAliveResponse { header = 1, ID = 2, TTL = 3 } */
-function answerIn(bytes: Uint8Array): { readonly id: number; readonly ttl: number } {
+function responseIn(bytes: Uint8Array): { readonly id: number; readonly ttl: number } {
   let id = 0;
   let ttl = 0;
   const reader = new ProtoReader(bytes);

@@ -29,10 +29,10 @@ export interface H2Load {
 }
 
 export interface H2LoadResult {
-  /** Answers that came within the time. */
+  /** Responses that came within the time. */
   readonly done: number;
   readonly perSecond: number;
-  /** The bytes in the DATA frames of all answers. */
+  /** The bytes in the DATA frames of all responses. */
   readonly dataBytes: number;
   /** 0 without a log file. */
   readonly p50Ms: number;

@@ -19,7 +19,7 @@ export interface FillJob {
   readonly isLeased?: boolean;
 }
 
-/** Opens the watchers, then as many again, and holds them until it is told to end. */
+/** Opens the watchers, then as many again, and holds them until it is stopped. */
 export interface HoldJob {
   readonly kind: 'hold';
   readonly port: number;
@@ -54,7 +54,7 @@ export interface PutJob {
 
 export interface PutResult {
   readonly putsPerSecond: number;
-  /** The longest time in which no put was answered. */
+  /** The longest time in which no put was acknowledged. */
   readonly longestStallMs: number;
 }
 
@@ -70,8 +70,8 @@ export interface KeepAliveJob {
 }
 
 export interface KeepAliveResult {
-  readonly answered: number;
-  /** From the question to the answer. */
+  readonly acknowledged: number;
+  /** From the request to the response. */
   readonly longestMs: number;
 }
 
@@ -116,20 +116,20 @@ export type LoadResult = LoadResults[LoadJob['kind']];
 export interface WatchResult {
   readonly eventsPerSecond: number;
   readonly putsPerSecond: number;
-  readonly delayP50Ms: number;
-  readonly delayP99Ms: number;
-  readonly delays: LatencyCounts;
-  /** From a put to the last watcher that hears of it; 0 if the puts have no fixed pace. */
+  readonly latencyP50Ms: number;
+  readonly latencyP99Ms: number;
+  readonly latencies: LatencyCounts;
+  /** From a put to the last watcher that receives it; 0 if the puts have no fixed pace. */
   readonly lastP50Ms: number;
   readonly lastP99Ms: number;
   /** CPU time of the server. */
   readonly serverUsPerEvent: number;
-  /** Share of one processor that the load process used: near 1, it measured itself. */
+  /** Share of one core that the load process used: near 1, it measured itself. */
   readonly clientBusy: number;
 }
 
 /**
- * When the load process waits until it is told to go on. `open`: the watchers are there and nothing is put yet;
+ * When the load process waits until it is resumed. `open`: the watchers are there and nothing is put yet;
  * `doubled`: as many again are; `drained`: they have received all, and are still there (or its leases are).
  */
 export type LoadPause = 'open' | 'doubled' | 'drained';

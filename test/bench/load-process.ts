@@ -1,7 +1,7 @@
 /**
  * The load process: the raw client in a process of its own, so that nothing of the bench disturbs it. Started by
- * load-child.ts, which sends it one job; it reports `open` when its watchers are there, goes on at any message, reports
- * the result and ends.
+ * load-child.ts, which sends it one job; it reports `open` when its watchers are there, continues at any message,
+ * reports the result and ends.
  */
 
 import { once } from 'node:events';
@@ -25,7 +25,7 @@ import type {
   WatchResult,
 } from './load-job.ts';
 import { MillionLoad, type MillionResult } from './million-load.ts';
-import { processorMs } from './process-usage.ts';
+import { cpuMs } from './process-usage.ts';
 import { PutLoad } from './put-load.ts';
 import { RawConnection } from './raw-client.ts';
 import { createMessage, openWatchStream, WatchLoad } from './watch-load.ts';
@@ -40,7 +40,7 @@ function fail(error: Error): void {
   process.send?.({ kind: 'failed', reason: error.message } satisfies LoadReport, () => process.exit(1));
 }
 
-async function toldToGoOn(after: LoadPause): Promise<void> {
+async function untilResumed(after: LoadPause): Promise<void> {
   process.send?.({ kind: after } satisfies LoadReport);
   await once(process, 'message');
 }
@@ -49,7 +49,7 @@ async function watch(job: WatchJob): Promise<WatchResult> {
   const watchers = new WatchLoad(job.watchers, fail);
   await watchers.open(job.port);
   if (job.stuck !== 'none') await openStuck(job, watchers);
-  await toldToGoOn('open');
+  await untilResumed('open');
 
   const { keys, valueBytes } = job.watchers;
   const puts = await PutLoad.open(job.putPort ?? job.port, { keys, valueBytes, failed: fail });
@@ -57,12 +57,12 @@ async function watch(job: WatchJob): Promise<WatchResult> {
   puts.start(job.pace);
   await sleep(job.warmMs);
 
-  const delays = new LatencyHistogram();
-  watchers.delays = delays;
+  const latencies = new LatencyHistogram();
+  watchers.latencies = latencies;
   // The map would slow down a client that receives as fast as it can.
-  const lastDelays = new Map<number, number>();
-  if ('putsPerSecond' in job.pace) watchers.lastDelays = lastDelays;
-  const before = { events: watchers.events, puts: puts.done, server: processorMs(job.pid), client: process.cpuUsage() };
+  const lastLatencies = new Map<number, number>();
+  if ('putsPerSecond' in job.pace) watchers.lastLatencies = lastLatencies;
+  const before = { events: watchers.events, puts: puts.done, server: cpuMs(job.pid), client: process.cpuUsage() };
   const startedAt = performance.now();
   await sleep(job.measureMs);
   // However short the time and busy the machine, something was measured.
@@ -70,9 +70,9 @@ async function watch(job: WatchJob): Promise<WatchResult> {
   const seconds = (performance.now() - startedAt) / 1000;
   const events = watchers.events - before.events;
   const putsDone = puts.done - before.puts;
-  const serverMs = processorMs(job.pid) - before.server;
+  const serverMs = cpuMs(job.pid) - before.server;
   const client = process.cpuUsage(before.client);
-  watchers.delays = undefined;
+  watchers.latencies = undefined;
 
   await puts.stop();
   // Every watcher of a key hears of every put of it, sooner or later; the keys are put in turn.
@@ -82,17 +82,17 @@ async function watch(job: WatchJob): Promise<WatchResult> {
   await watchers.received(expected);
   clearTimeout(timer);
   if (watchers.events > expected) late();
-  await toldToGoOn('drained');
+  await untilResumed('drained');
   watchers.close();
   puts.close();
   const last = new LatencyHistogram();
-  for (const delay of lastDelays.values()) last.add(delay, 1);
+  for (const latency of lastLatencies.values()) last.add(latency, 1);
   return {
     eventsPerSecond: events / seconds,
     putsPerSecond: putsDone / seconds,
-    delayP50Ms: delays.quantileMs(0.5),
-    delayP99Ms: delays.quantileMs(0.99),
-    delays: delays.counts,
+    latencyP50Ms: latencies.quantileMs(0.5),
+    latencyP99Ms: latencies.quantileMs(0.99),
+    latencies: latencies.counts,
     lastP50Ms: last.quantileMs(0.5),
     lastP99Ms: last.quantileMs(0.99),
     serverUsPerEvent: (serverMs * 1000) / Math.max(events, 1),
@@ -141,17 +141,17 @@ async function keepAlive({ plan, rounds, everyMs }: KeepAliveJob): Promise<KeepA
   await grantLeases(plan);
   const load = await KeepAliveLoad.open(plan, fail);
   await load.round();
-  await toldToGoOn('open');
+  await untilResumed('open');
   // From beat to beat: a round that takes long does not put off the next.
   const startedAt = performance.now();
   for (let round = 0; round < rounds; round++) {
     await load.round();
     await sleep(Math.max(0, startedAt + (round + 1) * everyMs - performance.now()));
   }
-  await toldToGoOn('drained');
-  const { answered, longestMs } = load;
+  await untilResumed('drained');
+  const { acknowledged, longestMs } = load;
   load.close();
-  return { answered, longestMs };
+  return { acknowledged, longestMs };
 }
 
 async function leases({ plan, warmMs, measureMs }: LeaseJob): Promise<LeaseResult> {
@@ -171,9 +171,9 @@ async function leases({ plan, warmMs, measureMs }: LeaseJob): Promise<LeaseResul
   load.start();
   await sleep(warmMs);
   const keepAlivesPerSecond = await perSecond(async () => {
-    const before = load.answered;
+    const before = load.acknowledged;
     await sleep(measureMs);
-    return load.answered - before;
+    return load.acknowledged - before;
   });
   await load.stop();
   load.close();
@@ -184,9 +184,9 @@ async function leases({ plan, warmMs, measureMs }: LeaseJob): Promise<LeaseResul
 async function million({ port, pid, plan }: MillionJob): Promise<MillionResult> {
   const load = new MillionLoad(port, plan, fail);
   await load.open();
-  await toldToGoOn('open');
+  await untilResumed('open');
   const result = await load.run(pid, DRAIN_WITHIN_MS);
-  await toldToGoOn('drained');
+  await untilResumed('drained');
   load.close();
   return result;
 }
@@ -199,10 +199,10 @@ async function run(job: LoadJob): Promise<LoadResult> {
     case 'hold': {
       const watchers = new WatchLoad(job.watchers, fail);
       await watchers.open(job.port);
-      await toldToGoOn('open');
+      await untilResumed('open');
       const again = new WatchLoad(job.watchers, fail);
       await again.open(job.port);
-      await toldToGoOn('doubled');
+      await untilResumed('doubled');
       return null;
     }
     case 'watch':

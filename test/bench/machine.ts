@@ -13,10 +13,10 @@ const FILE_SYSTEMS: Readonly<Record<number, string>> = {
   0x794c7630: 'overlayfs',
 };
 
-/** Above this before the bench has begun, others use the processors, and throughput and delays say little. */
+/** Above this before the bench has begun, others use the cores, and throughput and latencies say little. */
 const LOAD_QUIET_MAX = 0.7;
 
-/** How many processes ran or waited for a processor, on average over the last minute. */
+/** How many processes ran or waited for a core, on average over the last minute. */
 export function loadAverage(): number {
   return loadavg()[0] ?? 0;
 }

@@ -17,11 +17,11 @@ import { hasH2Load } from './load-h2load.ts';
 import { describeMachine, loadAverage } from './machine.ts';
 import { pageOf, rowsOf, tableOf, timesOf, withTable } from './report.ts';
 import type { Work } from './work.ts';
-import { calm } from './work-calm.ts';
+import { lightLoad } from './work-light-load.ts';
 import { cluster } from './work-cluster.ts';
 import { consolePages } from './work-console.ts';
 import { embedded } from './work-embedded.ts';
-import { delay, fanout } from './work-fanout.ts';
+import { latency, fanout } from './work-fanout.ts';
 import { kubernetes, soak, valueSizes } from './work-kubernetes.ts';
 import { leaseEnds, leases } from './work-leases.ts';
 import { memory } from './work-memory.ts';
@@ -45,12 +45,12 @@ const OURS = [
 ];
 /** The works of the table. */
 const WORKS: readonly Work[] = [
-  calm,
+  lightLoad,
   puts,
   cluster,
   ranges,
   fanout,
-  delay,
+  latency,
   slowWatcher,
   secure,
   leases,
@@ -132,7 +132,7 @@ const options = parsedOrUsage(optionsOf, USAGE);
 if (!hasH2Load()) throw new Error('h2load is missing: apt-get install nghttp2-client');
 execFileSync('etcd', ['--version'], { stdio: 'ignore' });
 
-// Finds out now, and not after the measurement, whether the page has a place for the table.
+// Finds out now, and not after the measurement, whether the page has marks for the table.
 if (values.write) withTable(readFileSync(RESULTS, 'utf8'), '', values.only);
 
 const loadBefore = loadAverage();

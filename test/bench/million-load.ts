@@ -6,7 +6,7 @@
  *     most     0                         3
  *     some     0       1                 3       4
  *
- * So it is known of each watcher which put it must hear of next. An event that tells of another was lost, doubled or
+ * So it is known of each watcher which put it must receive next. An event with another was lost, doubled or
  * out of order.
  */
 
@@ -14,10 +14,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { etcdserverpb } from '../../src/gen/etcd.js';
 import { grpcMessage, requestHeaders } from './http2-frame.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
-import { memoryBytes, processorMs } from './process-usage.ts';
+import { memoryBytes, cpuMs } from './process-usage.ts';
 import { PUT_PATH } from './raw-call.ts';
 import { RawConnection, type Sink } from './raw-client.ts';
-import { WatchAnswer } from './watch-answer.ts';
+import { WatchResponse } from './watch-response.ts';
 import { createMessage, openWatchStream } from './watch-load.ts';
 
 /** In the order in which they are put, and in that of the keys. */
@@ -39,12 +39,12 @@ export interface MillionPlan {
 }
 
 export interface KindResult {
-  /** The median time until a put was answered. */
-  readonly answeredP50Ms: number;
+  /** The median time until a put was acknowledged. */
+  readonly acknowledgedP50Ms: number;
   /** From the put to an event, and to its last. 0 if there are none. */
-  readonly delayP50Ms: number;
-  readonly delayP99Ms: number;
-  readonly delayMostMs: number;
+  readonly latencyP50Ms: number;
+  readonly latencyP99Ms: number;
+  readonly latencyMostMs: number;
 }
 
 export interface MillionResult {
@@ -60,14 +60,14 @@ export interface MillionResult {
   readonly clientBytes: number;
 }
 
-/** Watchers that were asked for and are not yet there: a server is not to be drowned in requests. */
+/** Watchers that were requested and are not yet there: a server is not to be drowned in requests. */
 const CREATING_MAX = 10_000;
 const LOOK_EVERY_MS = 100;
 
 export class MillionLoad {
   /** For each watcher, the number of the next put that it must get. */
   readonly expected: Uint32Array;
-  readonly answer: WatchAnswer;
+  readonly response: WatchResponse;
   readonly failed: (error: Error) => void;
   created = 0;
   events = 0;
@@ -75,16 +75,16 @@ export class MillionLoad {
   readonly #plan: MillionPlan;
   readonly #connections: RawConnection[] = [];
   readonly #sentAt: number[] = [];
-  readonly #delays = KINDS.map(() => new LatencyHistogram());
-  readonly #answers = KINDS.map(() => new LatencyHistogram());
-  #answered = 0;
+  readonly #latencies = KINDS.map(() => new LatencyHistogram());
+  readonly #responses = KINDS.map(() => new LatencyHistogram());
+  #acknowledged = 0;
   #waiting: { readonly met: () => boolean; readonly resolve: () => void } | undefined;
 
   constructor(port: number, plan: MillionPlan, failed: (error: Error) => void) {
     this.#port = port;
     this.#plan = plan;
     this.failed = failed;
-    this.answer = new WatchAnswer(plan.valueBytes);
+    this.response = new WatchResponse(plan.valueBytes);
     this.expected = new Uint32Array(plan.connections * plan.streamsPerConnection * plan.watchersPerStream);
   }
 
@@ -92,18 +92,18 @@ export class MillionLoad {
   async open(): Promise<void> {
     const { connections, streamsPerConnection, watchersPerStream } = this.#plan;
     for (let i = 0; i < connections; i++) this.#connections.push(await RawConnection.open(this.#port));
-    let asked = 0;
+    let sent = 0;
     for (let i = 0; i < streamsPerConnection; i++) {
       for (const connection of this.#connections) {
-        const stream = openWatchStream(connection, this.#port, 'wide', new WatchersOfStream(this, asked));
-        for (let watcher = 0; watcher < watchersPerStream; watcher++, asked++) {
-          connection.send(stream, this.#isOfSome(asked) ? CREATE_SOME : CREATE_MOST, false);
+        const stream = openWatchStream(connection, this.#port, 'wide', new WatchersOfStream(this, sent));
+        for (let watcher = 0; watcher < watchersPerStream; watcher++, sent++) {
+          connection.send(stream, this.#isOfSome(sent) ? CREATE_SOME : CREATE_MOST, false);
         }
         connection.flush();
-        await this.#until(() => asked - this.created < CREATING_MAX);
+        await this.#until(() => sent - this.created < CREATING_MAX);
       }
     }
-    await this.#until(() => this.created === asked);
+    await this.#until(() => this.created === sent);
   }
 
   /** Puts, and resolves when all is received; fails if that takes so much longer than the puts. */
@@ -115,8 +115,8 @@ export class MillionLoad {
       serverBytesMost = Math.max(serverBytesMost, memoryBytes(serverPid));
     };
     const looking = setInterval(look, LOOK_EVERY_MS);
-    const serverMsBefore = processorMs(serverPid);
-    const clientMsBefore = processorMs(process.pid);
+    const serverMsBefore = cpuMs(serverPid);
+    const clientMsBefore = cpuMs(process.pid);
     const startedAt = performance.now();
     for (let number = 0; number < puts; number++) {
       this.#put(putConnection, number);
@@ -125,11 +125,11 @@ export class MillionLoad {
     const some = this.expected.length / this.#plan.oneInSome;
     const expected = (puts / KINDS.length) * (this.expected.length + Math.ceil(some));
     const late = setTimeout(() => this.failed(new Error(`${this.events} of ${expected} events came`)), withinMs);
-    await this.#until(() => this.#answered === puts && this.events >= expected);
+    await this.#until(() => this.#acknowledged === puts && this.events >= expected);
     clearTimeout(late);
     const elapsedMs = performance.now() - startedAt;
-    const serverMs = processorMs(serverPid) - serverMsBefore;
-    const clientMs = processorMs(process.pid) - clientMsBefore;
+    const serverMs = cpuMs(serverPid) - serverMsBefore;
+    const clientMs = cpuMs(process.pid) - clientMsBefore;
     clearInterval(looking);
     look();
     this.#checkAllHeardAll(expected);
@@ -147,13 +147,13 @@ export class MillionLoad {
   heard(watcher: number, put: number | undefined, readAt: number): void {
     const due = this.expected[watcher] ?? 0;
     if (put !== due) {
-      this.failed(new Error(`watcher ${watcher} heard of put ${put}, where ${due} was due`));
+      this.failed(new Error(`watcher ${watcher} received put ${put}, where ${due} was due`));
       return;
     }
     this.events += 1;
     const kind = put % KINDS.length;
     this.expected[watcher] = kind === 0 && this.#isOfSome(watcher) ? put + 1 : put + KINDS.length - kind;
-    this.#delays[kind]?.add(readAt - (this.#sentAt[put] ?? 0), 1);
+    this.#latencies[kind]?.add(readAt - (this.#sentAt[put] ?? 0), 1);
   }
 
   look(): void {
@@ -171,8 +171,8 @@ export class MillionLoad {
     const request = etcdserverpb.PutRequest.encode({ key: Buffer.from(KEYS[kind] ?? ''), value });
     const sink: Sink = {
       message: (_bytes, _start, _end, readAt) => {
-        this.#answered += 1;
-        this.#answers[kind]?.add(readAt - (this.#sentAt[number] ?? 0), 1);
+        this.#acknowledged += 1;
+        this.#responses[kind]?.add(readAt - (this.#sentAt[number] ?? 0), 1);
         this.look();
       },
       ended: (messages, connectionError) => {
@@ -188,16 +188,16 @@ export class MillionLoad {
   #checkAllHeardAll(expected: number): void {
     if (this.events !== expected) this.failed(new Error(`${this.events} events came, ${expected} were due`));
     const behind = this.expected.findIndex((due) => due < this.#plan.puts);
-    if (behind >= 0) this.failed(new Error(`watcher ${behind} has not heard of put ${this.expected[behind]}`));
+    if (behind >= 0) this.failed(new Error(`watcher ${behind} has not received put ${this.expected[behind]}`));
   }
 
   #resultOf(kind: number): KindResult {
-    const delays = this.#delays[kind];
+    const latencies = this.#latencies[kind];
     return {
-      answeredP50Ms: this.#answers[kind]?.quantileMs(0.5) ?? 0,
-      delayP50Ms: delays?.quantileMs(0.5) ?? 0,
-      delayP99Ms: delays?.quantileMs(0.99) ?? 0,
-      delayMostMs: delays?.quantileMs(1) ?? 0,
+      acknowledgedP50Ms: this.#responses[kind]?.quantileMs(0.5) ?? 0,
+      latencyP50Ms: latencies?.quantileMs(0.5) ?? 0,
+      latencyP99Ms: latencies?.quantileMs(0.99) ?? 0,
+      latencyMostMs: latencies?.quantileMs(1) ?? 0,
     };
   }
 
@@ -211,7 +211,7 @@ export class MillionLoad {
 const CREATE_MOST = createMessage(KEYS[0]);
 const CREATE_SOME = createMessage(KEYS[0], KEYS[2]);
 
-/** The watchers of one stream: the server numbers them from 0 on, as they were asked for. */
+/** The watchers of one stream: the server numbers them from 0 on, as they were requested. */
 class WatchersOfStream implements Sink {
   readonly #load: MillionLoad;
   readonly #first: number;
@@ -223,18 +223,18 @@ class WatchersOfStream implements Sink {
   }
 
   message(bytes: DataView, start: number, end: number, readAt: number): void {
-    const { answer } = this.#load;
-    answer.read(bytes, start, end);
-    if (answer.isCanceled || (answer.isCreated && answer.watchId !== this.#created)) {
-      this.#load.failed(new Error(`watcher ${this.#first + answer.watchId} was canceled, or its id is not the next`));
+    const { response } = this.#load;
+    response.read(bytes, start, end);
+    if (response.isCanceled || (response.isCreated && response.watchId !== this.#created)) {
+      this.#load.failed(new Error(`watcher ${this.#first + response.watchId} was canceled, or its id is not the next`));
       return;
     }
-    if (answer.isCreated) {
+    if (response.isCreated) {
       this.#created += 1;
       this.#load.created += 1;
     }
-    for (let event = 0; event < answer.events; event++) {
-      this.#load.heard(this.#first + answer.watchId, answer.putNumber(event, bytes), readAt);
+    for (let event = 0; event < response.events; event++) {
+      this.#load.heard(this.#first + response.watchId, response.putNumber(event, bytes), readAt);
     }
     this.#load.look();
   }

@@ -1,6 +1,6 @@
 /**
  * The beginning of a message that spans frames. Its memory is used again: with a new buffer for each, the client spent
- * its time collecting garbage, and its own delays were counted as the server's.
+ * its time collecting garbage, and its own latencies were counted as the server's.
  */
 
 const BYTES_MIN = 1024;

@@ -8,8 +8,8 @@ import { readFileSync } from 'node:fs';
  */
 const TICK_MS = 10;
 
-/** Time on the processor of all its threads, milliseconds. */
-export function processorMs(pid: number): number {
+/** CPU time of all its threads, milliseconds. */
+export function cpuMs(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
   // The name of the program stands in parentheses and may hold spaces; utime and stime are the 14th and 15th fields.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

@@ -1,7 +1,7 @@
 /**
- * Puts over one raw connection: so many in flight at all times (closed loop), or so many a second whatever the answers
- * do (open loop). Each value begins with the number of its put, so that who receives an event can tell when it was
- * sent.
+ * Puts over one raw connection: so many in flight at all times (closed loop), or so many a second whatever the
+ * responses do (open loop). Each value begins with the number of its put, so that who receives an event can tell when
+ * it was sent.
  */
 
 import { etcdserverpb } from '../../src/gen/etcd.js';
@@ -16,11 +16,11 @@ const REMEMBERED = 1 << 16;
 const OPEN_LOOP_TICK_MS = 1;
 
 export class PutLoad implements Sink {
-  /** Puts that were answered. */
+  /** Puts that were acknowledged. */
   done = 0;
-  /** The longest time in which none was answered, with some in flight. */
+  /** The longest time in which none was acknowledged, with some in flight. */
   longestStallMs = 0;
-  #answeredAt = 0;
+  #acknowledgedAt = 0;
   #connection: RawConnection | undefined;
   readonly #headers: Buffer;
   readonly #messages: readonly Buffer[];
@@ -52,7 +52,7 @@ export class PutLoad implements Sink {
 
   start(pace: Pace): void {
     this.#isStopped = false;
-    this.#answeredAt = performance.now();
+    this.#acknowledgedAt = performance.now();
     if ('putsInFlight' in pace) {
       this.#inFlight = pace.putsInFlight;
       for (let i = 0; i < pace.putsInFlight; i++) this.#put();
@@ -68,7 +68,7 @@ export class PutLoad implements Sink {
     }, OPEN_LOOP_TICK_MS);
   }
 
-  /** Sends no more, and resolves when all are answered. */
+  /** Sends no more, and resolves when all are acknowledged. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     clearInterval(this.#timer);
@@ -95,8 +95,8 @@ export class PutLoad implements Sink {
     }
     this.done += 1;
     const now = performance.now();
-    this.longestStallMs = Math.max(this.longestStallMs, now - this.#answeredAt);
-    this.#answeredAt = now;
+    this.longestStallMs = Math.max(this.longestStallMs, now - this.#acknowledgedAt);
+    this.#acknowledgedAt = now;
     if (!this.#isStopped && this.#inFlight > 0) this.#put();
     else if (this.done === this.#sent) this.#drained?.();
   }

@@ -1,10 +1,10 @@
 /**
- * Puts of a 256-byte value by h2load, durable before they are answered. All to one key, because h2load has one request
- * to send.
+ * Puts of a 256-byte value by h2load, durable before they are acknowledged. All to one key, because h2load has one
+ * request to send.
  *
- * The store's revision tells whether the answers stand for puts that were made: it rises by one for each, so by as many
- * as were answered, or by some more, because h2load does not count what is answered while it starts and after it has
- * stopped.
+ * The store's revision shows whether the responses stand for puts that were made: it rises by one for each, so by as
+ * many as were acknowledged, or by some more, because h2load does not count what is acknowledged while it starts and
+ * after it has stopped.
  */
 
 import { etcdserverpb } from '../../src/gen/etcd.js';
@@ -34,7 +34,7 @@ export interface PutTarget {
   /** Where the puts go, if not there or not so. */
   readonly door?: Door;
   /** One server, or a whole cluster. */
-  readonly server: { readonly processorMs: number };
+  readonly server: { readonly cpuMs: number };
 }
 
 export interface PutsMade {
@@ -51,7 +51,7 @@ export async function putRows(stage: Stage, target: PutTarget, clients: Clients,
   return [
     more(name, '1/s', perSecond, goal),
     ...(isTimed ? [less(`${name}, p50`, 'ms', p50Ms)] : []),
-    aside(less(`${name}, server's processor time for each`, 'us', usPerPut)),
+    aside(less(`${name}, server's CPU time for each`, 'us', usPerPut)),
   ];
 }
 
@@ -62,7 +62,7 @@ export async function runPuts(stage: Stage, target: PutTarget, clients: Clients,
   return putOnce(stage, target, clients, stage.isQuick ? { requests: 200 } : { seconds });
 }
 
-/** Without a warm-up. Throws if there are more answers than puts were made. */
+/** Without a warm-up. Throws if there are more responses than puts were made. */
 export async function putOnce(
   stage: Stage,
   { port, door = { port }, server }: PutTarget,
@@ -73,10 +73,10 @@ export async function putOnce(
   const bodyFile = await stage.file('put', grpcMessage(request.finish()));
   const load = { door, path: PUT_PATH, bodyFile, connections, inFlightPerConnection, amount };
   const { revision } = await statusOf(port, door.token);
-  const processorMsBefore = server.processorMs;
+  const cpuMsBefore = server.cpuMs;
   const result = await h2load(isTimed ? { ...load, logFile: await stage.file('times', Buffer.alloc(0)) } : load);
-  const processorMs = server.processorMs - processorMsBefore;
+  const cpuMs = server.cpuMs - cpuMsBefore;
   const made = (await statusOf(port, door.token)).revision - revision;
-  if (made < result.done) throw new Error(`${name}: ${result.done} answers, but ${made} puts were made`);
-  return { perSecond: result.perSecond, p50Ms: result.p50Ms, usPerPut: (processorMs * 1000) / made };
+  if (made < result.done) throw new Error(`${name}: ${result.done} responses, but ${made} puts were made`);
+  return { perSecond: result.perSecond, p50Ms: result.p50Ms, usPerPut: (cpuMs * 1000) / made };
 }

@@ -1,8 +1,9 @@
 /**
  * Ranges by h2load, from one member or from several at once, which share the connections.
  *
- * All answers of a run are equal, so their bytes tell that none was an error: there are as many as of one answer times
- * the answers, or some more, because h2load does not count what is answered while it starts and after it has stopped.
+ * All responses of a run are equal, so their bytes show that none was an error: there are as many as of one response
+ * times the responses, or some more, because h2load does not count what is acknowledged while it starts and after it
+ * has stopped.
  */
 
 import { etcdserverpb } from '../../src/gen/etcd.js';
@@ -25,21 +26,21 @@ export interface RangeKind {
   readonly goal?: number;
 }
 
-/** The servers to ask. The keys are those of fill-load.ts. */
+/** The servers to call. The keys are those of fill-load.ts. */
 export interface RangeTarget {
-  /** The ports of the members that are asked. */
+  /** The ports of the members that are called. */
   readonly ports: readonly number[];
   /** One server, or a whole cluster. */
-  readonly server: { readonly processorMs: number };
+  readonly server: { readonly cpuMs: number };
 }
 
-interface Asked {
+interface RangeTotals {
   readonly done: number;
   readonly perSecond: number;
-  readonly answers: number;
+  readonly responses: number;
 }
 
-/** The rows of ranges of this kind. Throws if an answer was an error or had other keys. */
+/** The rows of ranges of this kind. Throws if a response was an error or had other keys. */
 export async function rangeRows(
   stage: Stage,
   { ports, server }: RangeTarget,
@@ -53,35 +54,35 @@ export async function rangeRows(
     serializable,
   }).finish();
   const bodyFile = await stage.file('range', grpcMessage(request));
-  const ask = async (amount: H2Load['amount']): Promise<Asked> => {
+  const send = async (amount: H2Load['amount']): Promise<RangeTotals> => {
     const perPort = await Promise.all(
-      ports.map(async (port, i): Promise<Asked> => {
-        const answer = await call(port, RANGE_PATH, request);
-        const found = etcdserverpb.RangeResponse.decode(answer).kvs.length;
+      ports.map(async (port, i): Promise<RangeTotals> => {
+        const response = await call(port, RANGE_PATH, request);
+        const found = etcdserverpb.RangeResponse.decode(response).kvs.length;
         if (found !== keys) throw new Error(`a range of ${keys} keys brought ${found}`);
         const connections = Math.floor((CONNECTIONS + i) / ports.length);
         const door = { port };
         const result = await h2load({ door, path: RANGE_PATH, bodyFile, connections, inFlightPerConnection, amount });
-        return { ...result, answers: result.dataBytes / (MESSAGE_HEADER_BYTES + answer.length) };
+        return { ...result, responses: result.dataBytes / (MESSAGE_HEADER_BYTES + response.length) };
       }),
     );
     return {
       done: sum(perPort.map(({ done }) => done)),
       perSecond: sum(perPort.map(({ perSecond }) => perSecond)),
-      answers: sum(perPort.map(({ answers }) => answers)),
+      responses: sum(perPort.map(({ responses }) => responses)),
     };
   };
   const warm = warmUp(CONNECTIONS, inFlightPerConnection).requests / ports.length;
-  await ask({ requests: stage.isQuick ? 50 : Math.ceil(warm) });
-  const processorMsBefore = server.processorMs;
-  const asked = await ask(stage.isQuick ? { requests: 200 } : { seconds });
-  const processorMs = server.processorMs - processorMsBefore;
-  const { done, perSecond, answers } = asked;
+  await send({ requests: stage.isQuick ? 50 : Math.ceil(warm) });
+  const cpuMsBefore = server.cpuMs;
+  const sent = await send(stage.isQuick ? { requests: 200 } : { seconds });
+  const cpuMs = server.cpuMs - cpuMsBefore;
+  const { done, perSecond, responses } = sent;
   const name = `${where}${serializable ? 'serializable' : 'linearizable'} ranges of ${keys} ${keys === 1 ? 'key' : 'keys'}`;
-  if (answers < done) throw new Error(`${name}: ${done} answers with the bytes of ${answers}`);
+  if (responses < done) throw new Error(`${name}: ${done} responses with the bytes of ${responses}`);
   return [
     more(`${name}, ${CONNECTIONS} x ${inFlightPerConnection} in flight`, '1/s', perSecond, goal),
-    aside(less(`${name}, server's processor time for each`, 'us', (processorMs * 1000) / answers)),
+    aside(less(`${name}, server's CPU time for each`, 'us', (cpuMs * 1000) / responses)),
   ];
 }
 

@@ -4,7 +4,7 @@ import { etcdserverpb } from '../../src/gen/etcd.js';
 import { grpcMessage, requestHeaders } from './http2-frame.ts';
 import { RawConnection, type Sink } from './raw-client.ts';
 
-const ANSWER_WITHIN_MS = 30_000;
+const RESPONSE_WITHIN_MS = 30_000;
 
 export const RANGE_PATH = '/etcdserverpb.KV/Range';
 export const PUT_PATH = '/etcdserverpb.KV/Put';
@@ -14,7 +14,7 @@ const STATUS_PATH = '/etcdserverpb.Maintenance/Status';
 const HASH_KV_PATH = '/etcdserverpb.Maintenance/HashKV';
 
 /**
- * Makes one call on a connection of its own, as the user of this token, and gives the answer's bytes. Rejects if the
+ * Makes one call on a connection of its own, as the user of this token, and gives the response's bytes. Rejects if the
  * call fails or takes too long.
  */
 export async function call(
@@ -22,16 +22,16 @@ export async function call(
   path: string,
   request: Uint8Array,
   token?: string,
-  withinMs: number = ANSWER_WITHIN_MS,
+  withinMs: number = RESPONSE_WITHIN_MS,
 ): Promise<Buffer> {
   let timer: NodeJS.Timeout | undefined;
   const connection = await RawConnection.open(port);
   try {
     return await new Promise<Buffer>((resolve, reject) => {
-      const late = (): void => reject(new Error(`${path}: no answer within ${withinMs} ms`));
+      const late = (): void => reject(new Error(`${path}: no response within ${withinMs} ms`));
       timer = setTimeout(late, withinMs);
       const headers = requestHeaders(path, `127.0.0.1:${port}`, token);
-      const stream = connection.openStream(headers, 'wide', new Answer(path, resolve, reject));
+      const stream = connection.openStream(headers, 'wide', new Response(path, resolve, reject));
       connection.send(stream, grpcMessage(request), true);
       connection.flush();
     });
@@ -41,13 +41,13 @@ export async function call(
   }
 }
 
-class Answer implements Sink {
+class Response implements Sink {
   readonly #path: string;
-  readonly #resolve: (answer: Buffer) => void;
+  readonly #resolve: (response: Buffer) => void;
   readonly #reject: (error: Error) => void;
   #bytes = Buffer.alloc(0);
 
-  constructor(path: string, resolve: (answer: Buffer) => void, reject: (error: Error) => void) {
+  constructor(path: string, resolve: (response: Buffer) => void, reject: (error: Error) => void) {
     this.#path = path;
     this.#resolve = resolve;
     this.#reject = reject;
@@ -95,6 +95,6 @@ export async function hashOf(port: number, revision: number): Promise<number> {
 /** The store's revision, read through consensus. */
 export async function revisionOf(port: number): Promise<number> {
   const request = etcdserverpb.RangeRequest.encode({ key: Buffer.of(0), limit: 1, keys_only: true }).finish();
-  const answer = etcdserverpb.RangeResponse.decode(await call(port, RANGE_PATH, request));
-  return Number(answer.header?.revision ?? 0);
+  const response = etcdserverpb.RangeResponse.decode(await call(port, RANGE_PATH, request));
+  return Number(response.header?.revision ?? 0);
 }

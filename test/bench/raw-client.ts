@@ -4,7 +4,7 @@
  *
  *     socket -> one buffer, kept -> frames, read in place -> whole gRPC messages -> sink
  *
- * What makes it small is what it leaves out. Header blocks of answers are not decoded, so there is no HPACK: a call
+ * What makes it small is what it leaves out. Header blocks of responses are not decoded, so there is no HPACK: a call
  * that has brought a message and then ended has succeeded, one that ended without a message has failed (gRPC sends the
  * status of a failed call alone). Sending keeps to the windows of the server; receiving opens wide ones, but for
  * streams that are to stall.
@@ -42,7 +42,7 @@ export type StreamWindow = 'wide' | 'initial';
 
 /** Both for a connection and for a wide stream. It is opened again when half is used. */
 const WINDOW_BYTES_WIDE = 2 ** 30;
-/** One read takes at most this: much more and it leaves the processor's cache before it is parsed. */
+/** One read takes at most this: much more and it leaves the CPU's cache before it is parsed. */
 const READ_BYTES_MAX = 256 * 1024;
 /** The state of a stream is at its number modulo this: no more may be open at once on one connection. */
 const STREAMS_MAX = 1 << 14;
@@ -88,7 +88,7 @@ export class RawConnection {
   /** Connects to 127.0.0.1. Rejects if nobody listens there. */
   static async open(port: number): Promise<RawConnection> {
     const input = Buffer.alloc(READ_BYTES_MAX + FRAME_HEADER_BYTES + FRAME_PAYLOAD_BYTES_MAX);
-    // The socket asks for the place of its first bytes before there is a connection.
+    // The socket needs a buffer for its first bytes before there is a connection.
     const box: { connection?: RawConnection } = {};
     const socket = createConnection({
       host: '127.0.0.1',
@@ -133,7 +133,7 @@ export class RawConnection {
     this.#sendUnsent();
   }
 
-  /** Writes what has gathered. Answers to what was read are flushed by themselves. */
+  /** Writes the buffered output. Responses to what was read are flushed by themselves. */
   flush(): void {
     if (this.#outputBytes === 0 || this.#isOver) return;
     this.#socket.write(Buffer.from(this.#output.subarray(0, this.#outputBytes)));
@@ -200,7 +200,7 @@ export class RawConnection {
       case FrameType.goAway:
         this.#break(new Error(`the server says GOAWAY: ${this.#input.toString('latin1', start + 8, end)}`));
         break;
-      default: // the rest tells nothing that is needed here
+      default: // other frames are not needed here
     }
   }
 

@@ -20,7 +20,7 @@ export interface Row {
   readonly etcd: Spread | undefined;
   /** How many times better ours is; undefined without both sides. */
   readonly timesBetter: number | undefined;
-  /** The least that this is meant to be; undefined where nothing was asked for. */
+  /** The least that this is meant to be; undefined where there is no goal. */
   readonly goal: number | undefined;
   readonly title: string;
   readonly isAside: boolean;
@@ -122,7 +122,7 @@ const END = '<!-- end of the table -->';
 
 /**
  * The document with one table replaced, all else as it was: the one between the mark that names how it is made, by all
- * works or by those that `--only` asked for, and the next end. Throws if the document has no such marks.
+ * works or by those that `--only` selected, and the next end. Throws if the document has no such marks.
  */
 export function withTable(document: string, table: string, only?: string): string {
   const mark = `<!-- table: npm run bench -- ${only === undefined ? '' : `--only ${only} `}--write -->`;

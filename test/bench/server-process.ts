@@ -1,5 +1,5 @@
 /**
- * A server under test: a process on a processor of its own, with an empty data directory. The etcd on the PATH and this
+ * A server under test: a process on a core of its own, with an empty data directory. The etcd on the PATH and this
  * project's node get the same flags. Beyond etcd's API the bench only knows how to make a server collect its garbage,
  * so that memory is memory in use:
  *
@@ -11,20 +11,20 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { memoryBytes, processorMs } from './process-usage.ts';
+import { memoryBytes, cpuMs } from './process-usage.ts';
 import { revisionOf } from './raw-call.ts';
 import { RawConnection } from './raw-client.ts';
 
 /** A member's name and the whole cluster as --initial-cluster has it. */
-export interface ClusterPlace {
+export interface ClusterMembership {
   readonly name: string;
   readonly initialCluster: string;
-  /** The cluster runs already, and has been told of this member. */
+  /** The cluster runs already, and has added this member. */
   readonly joins?: boolean;
 }
 
 /** A second client port, which speaks TLS. */
-export interface TlsDoor {
+export interface TlsPort {
   readonly port: number;
   readonly certFile: string;
   readonly keyFile: string;
@@ -40,16 +40,16 @@ export interface ServerOptions {
   readonly dataDir: string;
   /** On 127.0.0.1; the peer port is the next one. */
   readonly clientPort: number;
-  /** The processor it runs on, or undefined for any. */
-  readonly processor: number | undefined;
+  /** The core it runs on, or undefined for any. */
+  readonly core: number | undefined;
   /** How long memory must not have fallen to be settled. */
   readonly settleMs: number;
   /** Without it the server is a cluster of one. */
-  readonly place?: ClusterPlace;
-  readonly tls?: TlsDoor | undefined;
+  readonly membership?: ClusterMembership;
+  readonly tls?: TlsPort | undefined;
   /** Behind the command, in place of the flags of a member. */
   readonly args?: readonly string[];
-  /** Unless said otherwise it is ready when it answers a linearizable read. */
+  /** Unless said otherwise it is ready when it serves a linearizable read. */
   readonly isReady?: (port: number) => Promise<boolean>;
 }
 
@@ -60,7 +60,7 @@ export const peerUrlOf = (clientPort: number): string => `http://127.0.0.1:${cli
 
 const QUOTA_BYTES = 8 * 1024 ** 3;
 const READY_WITHIN_MS = 300_000;
-const ASK_EVERY_MS = 5;
+const POLL_MS = 5;
 const STOP_WITHIN_MS = 30_000;
 const OUTPUT_CHARACTERS_MAX = 8 * 1024;
 /** Memory has settled when it has not fallen by more than this share since the last look. */
@@ -80,7 +80,7 @@ export class BenchServer implements AsyncDisposable {
   readonly side: Side;
   readonly port: number;
   readonly pid: number;
-  /** From the start of the process to its first answer. */
+  /** From the start of the process to its first response. */
   readonly startMs: number;
   readonly options: ServerOptions;
   readonly #child: ChildProcess;
@@ -98,7 +98,7 @@ export class BenchServer implements AsyncDisposable {
 
   /** Resolves when the server is ready. Rejects with its last words if it does not get so. */
   static async start(options: ServerOptions): Promise<BenchServer> {
-    // Else its answers would be taken for those of the server, which cannot start.
+    // Else its responses would be taken for those of the server, which cannot start.
     if (await listens(options.clientPort)) throw new Error(`somebody else serves on port ${options.clientPort}`);
     const startedAt = performance.now();
     const [program = '', ...args] = commandLine(options);
@@ -115,11 +115,11 @@ export class BenchServer implements AsyncDisposable {
     process.prependListener('exit', end);
     child.on('error', (error) => (output += error.message));
     while (child.pid !== undefined && child.exitCode === null && child.signalCode === null) {
-      const isReady = await (options.isReady ?? answers)(options.clientPort);
+      const isReady = await (options.isReady ?? responds)(options.clientPort);
       const startMs = performance.now() - startedAt;
       if (isReady) return new BenchServer(options, child, child.pid, startMs, end);
       if (startMs > READY_WITHIN_MS) break;
-      await sleep(ASK_EVERY_MS);
+      await sleep(POLL_MS);
     }
     end();
     process.off('exit', end);
@@ -135,8 +135,8 @@ export class BenchServer implements AsyncDisposable {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  get processorMs(): number {
-    return processorMs(this.pid);
+  get cpuMs(): number {
+    return cpuMs(this.pid);
   }
 
   /** Memory in use, bytes, once garbage is collected and what is free has been given back: forced, then waited for. */
@@ -159,7 +159,7 @@ export class BenchServer implements AsyncDisposable {
     return response.text();
   }
 
-  /** Asks it to end, and makes it end if it does not. */
+  /** Sends SIGTERM, and SIGKILL if that is not enough. */
   async stop(): Promise<void> {
     process.off('exit', this.#endWithUs);
     if (!this.isRunning) return;
@@ -192,7 +192,7 @@ export class BenchServer implements AsyncDisposable {
   }
 }
 
-function answers(port: number): Promise<boolean> {
+function responds(port: number): Promise<boolean> {
   return revisionOf(port).then(
     () => true,
     () => false,
@@ -215,7 +215,7 @@ function programOf(command: readonly string[]): string {
 
 function commandLine(options: ServerOptions): string[] {
   return [
-    ...(options.processor === undefined ? [] : ['taskset', '-c', String(options.processor)]),
+    ...(options.core === undefined ? [] : ['taskset', '-c', String(options.core)]),
     ...options.command,
     ...(options.args ?? memberFlags(options)),
   ];
@@ -224,7 +224,7 @@ function commandLine(options: ServerOptions): string[] {
 function memberFlags(options: ServerOptions): string[] {
   const { tls } = options;
   const peer = peerUrlOf(options.clientPort);
-  const place: ClusterPlace = options.place ?? { name: ALONE, initialCluster: `${ALONE}=${peer}` };
+  const membership: ClusterMembership = options.membership ?? { name: ALONE, initialCluster: `${ALONE}=${peer}` };
   const clients = [
     `http://127.0.0.1:${options.clientPort}`,
     ...(tls === undefined ? [] : [`https://127.0.0.1:${tls.port}`]),
@@ -232,13 +232,13 @@ function memberFlags(options: ServerOptions): string[] {
   const isEtcd = programOf(options.command) === 'etcd';
   return [
     `--data-dir=${options.dataDir}`,
-    `--name=${place.name}`,
+    `--name=${membership.name}`,
     `--listen-client-urls=${clients}`,
     `--advertise-client-urls=${clients}`,
     `--listen-peer-urls=${peer}`,
     `--initial-advertise-peer-urls=${peer}`,
-    `--initial-cluster=${place.initialCluster}`,
-    `--initial-cluster-state=${place.joins === true ? 'existing' : 'new'}`,
+    `--initial-cluster=${membership.initialCluster}`,
+    `--initial-cluster-state=${membership.joins === true ? 'existing' : 'new'}`,
     ...(tls === undefined ? [] : [`--cert-file=${tls.certFile}`, `--key-file=${tls.keyFile}`]),
     // Ten million keys come near etcd's default.
     `--quota-backend-bytes=${QUOTA_BYTES}`,

@@ -1,4 +1,6 @@
-/** Watchers over raw connections, and what they receive: each message is an answer read in place (watch-answer.ts). */
+/**
+ * Watchers over raw connections, and what they receive: each message is a response read in place (watch-response.ts).
+ */
 
 import { etcdserverpb } from '../../src/gen/etcd.js';
 import { grpcMessage, requestHeaders } from './http2-frame.ts';
@@ -6,7 +8,7 @@ import { LatencyHistogram } from './latency-histogram.ts';
 import type { PutLoad } from './put-load.ts';
 import { WATCH_PATH } from './raw-call.ts';
 import { RawConnection, type Sink, type StreamWindow } from './raw-client.ts';
-import { WatchAnswer } from './watch-answer.ts';
+import { WatchResponse } from './watch-response.ts';
 
 export interface WatcherPlan {
   readonly connections: number;
@@ -24,12 +26,12 @@ export class WatchLoad implements Sink {
   messages = 0;
   events = 0;
   /** From the put to its event, while this is set. */
-  delays: LatencyHistogram | undefined;
-  /** By put, the delay of its last event so far, while this is set. */
-  lastDelays: Map<number, number> | undefined;
+  latencies: LatencyHistogram | undefined;
+  /** By put, the latency of its last event so far, while this is set. */
+  lastLatencies: Map<number, number> | undefined;
   readonly #plan: WatcherPlan;
   readonly #failed: (error: Error) => void;
-  readonly #answer: WatchAnswer;
+  readonly #response: WatchResponse;
   readonly #connections: RawConnection[] = [];
   #puts: PutLoad | undefined;
   #wanted: { readonly met: () => boolean; readonly resolve: () => void } | undefined;
@@ -37,7 +39,7 @@ export class WatchLoad implements Sink {
   constructor(plan: WatcherPlan, failed: (error: Error) => void) {
     this.#plan = plan;
     this.#failed = failed;
-    this.#answer = new WatchAnswer(plan.valueBytes);
+    this.#response = new WatchResponse(plan.valueBytes);
   }
 
   /** Opens all connections, streams and watchers, and resolves when every one of them is created. */
@@ -78,11 +80,11 @@ export class WatchLoad implements Sink {
 
   message(bytes: DataView, start: number, end: number, readAt: number): void {
     this.messages += 1;
-    const answer = this.#answer;
-    answer.read(bytes, start, end);
-    if (answer.isCreated) this.created += 1;
-    if (answer.isCanceled) this.#failed(new Error('a watcher was canceled'));
-    for (let event = 0; event < answer.events; event++) this.#event(answer.putNumber(event, bytes), readAt);
+    const response = this.#response;
+    response.read(bytes, start, end);
+    if (response.isCreated) this.created += 1;
+    if (response.isCanceled) this.#failed(new Error('a watcher was canceled'));
+    for (let event = 0; event < response.events; event++) this.#event(response.putNumber(event, bytes), readAt);
     if (this.#wanted?.met() === true) this.#wanted.resolve();
   }
 
@@ -96,10 +98,10 @@ export class WatchLoad implements Sink {
       this.#failed(new Error('an event does not end with the value that was put'));
       return;
     }
-    if (this.#puts === undefined || (this.delays ?? this.lastDelays) === undefined) return;
-    const delay = readAt - this.#puts.sentAt(put);
-    this.delays?.add(delay, 1);
-    this.lastDelays?.set(put, delay);
+    if (this.#puts === undefined || (this.latencies ?? this.lastLatencies) === undefined) return;
+    const latency = readAt - this.#puts.sentAt(put);
+    this.latencies?.add(latency, 1);
+    this.lastLatencies?.set(put, latency);
   }
 
   async #until(met: () => boolean): Promise<void> {

@@ -24,8 +24,8 @@ const CLIENTS: Clients = {
 };
 
 /**
- * So that a follower that is away for them may not be able to catch up by the log, with the default --snapshot-count of
- * either.
+ * So that a follower that is down during them may not be able to catch up by the log, with the default --snapshot-count
+ * of either.
  */
 const MISSED = 100_000;
 const MISSED_VALUE_BYTES = 16;

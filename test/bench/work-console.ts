@@ -4,13 +4,13 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventLoopHold } from './event-loop-hold.ts';
+import { eventLoopPause } from './event-loop-pause.ts';
 import { runLoad } from './load-child.ts';
 import { less, type Measured } from './sample.ts';
 import type { BenchServer } from './server-process.ts';
 import type { Work } from './work.ts';
 
-const QUESTIONS = [
+const REQUESTS = [
   ['Cluster', 'cluster', {}],
   ['Watchers', 'watchers', {}],
   ['Keys, a level of 100', 'children', { prefix: 'fill/' }],
@@ -35,15 +35,15 @@ export const consolePages: Work = {
       const doubled = async (): Promise<void> => {
         const times = stage.isQuick ? 10 : 500;
         // The code is compiled first.
-        for (const [, name, fields] of QUESTIONS) await processorUsOf(server, name, fields, times);
+        for (const [, name, fields] of REQUESTS) await cpuUsOf(server, name, fields, times);
         const idle = await server.metrics();
         await sleep(stage.isQuick ? 100 : IDLE_MS);
-        measured.push(...(await eventLoopHold(server, 'a million keys and 100,000 watchers, no console open', idle)));
-        for (const [view, name, fields] of QUESTIONS) {
+        measured.push(...(await eventLoopPause(server, 'a million keys and 100,000 watchers, no console open', idle)));
+        for (const [view, name, fields] of REQUESTS) {
           const before = await server.metrics();
-          const us = await processorUsOf(server, name, fields, times);
-          measured.push(less(`console: ${view}, server's processor time for each question`, 'us', us));
-          measured.push(...(await eventLoopHold(server, `console: ${view}`, before)));
+          const us = await cpuUsOf(server, name, fields, times);
+          measured.push(less(`console: ${view}, server's CPU time for each request`, 'us', us));
+          measured.push(...(await eventLoopPause(server, `console: ${view}`, before)));
         }
       };
       await runLoad({ kind: 'hold', port, watchers }, { doubled });
@@ -52,16 +52,16 @@ export const consolePages: Work = {
   },
 };
 
-async function processorUsOf(server: BenchServer, name: string, fields: object, times: number): Promise<number> {
-  const before = server.processorMs;
+async function cpuUsOf(server: BenchServer, name: string, fields: object, times: number): Promise<number> {
+  const before = server.cpuMs;
   for (let i = 0; i < times; i++) {
-    const answer = await fetch(`http://127.0.0.1:${server.port}/console/api/${name}`, {
+    const response = await fetch(`http://127.0.0.1:${server.port}/console/api/${name}`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(fields),
     });
-    if (!answer.ok) throw new Error(`${name}: ${answer.status} ${await answer.text()}`);
-    await answer.arrayBuffer();
+    if (!response.ok) throw new Error(`${name}: ${response.status} ${await response.text()}`);
+    await response.arrayBuffer();
   }
-  return (1000 * (server.processorMs - before)) / times;
+  return (1000 * (server.cpuMs - before)) / times;
 }

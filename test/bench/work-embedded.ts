@@ -1,4 +1,4 @@
-/** Servers inside of a program, as tests start them: from the call of startServer to the first answer to a put. */
+/** Servers inside of a program, as tests start them: from the call of startServer to the first response to a put. */
 
 import { connect } from '../../src/client/index.ts';
 import { startServer } from '../../src/embedded/index.ts';

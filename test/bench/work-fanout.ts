@@ -1,13 +1,14 @@
 /**
  * Events to many: a thousand watchers of one key, as a thousand streams, as ten on each of a hundred streams, as a
- * hundred on each of ten; values of 300 bytes; the next put when the last is answered, then eight puts in flight. A put
- * of these is a thousand events. With 64 in flight, puts come faster than a server can send their events. After each
- * run all watchers must have received all events.
+ * hundred on each of ten; values of 300 bytes; the next put when the last is acknowledged, then eight puts in flight. A
+ * put of these is a thousand events. With 64 in flight, puts come faster than a server can send their events. After
+ * each run all watchers must have received all events.
  *
- * The last two works are no race but an everyday load (open loop): what delay has an event when the server is not busy?
+ * The last two works are no race but an everyday load (open loop): what latency has an event when the server is not
+ * busy?
  */
 
-import { eventLoopHold } from './event-loop-hold.ts';
+import { eventLoopPause } from './event-loop-pause.ts';
 import { runLoad } from './load-child.ts';
 import type { WatchResult } from './load-job.ts';
 import type { Pace } from './put-load.ts';
@@ -43,13 +44,13 @@ export const fanout: Work = {
         const result = await watch(stage, server, streams, ['fanout'], { putsInFlight });
         measured.push(
           more(`events, ${name}`, '1/s', result.eventsPerSecond, GOALS[`${streams}/${putsInFlight}`]),
-          aside(less(`delay p50, ${name}`, 'ms', result.delayP50Ms)),
-          less(`delay p99, ${name}`, 'ms', result.delayP99Ms),
-          aside(less(`server's processor time for each event, ${name}`, 'us', result.serverUsPerEvent)),
-          aside(plain(`client busy, ${name}`, 'of a processor', result.clientBusy)),
+          aside(less(`latency p50, ${name}`, 'ms', result.latencyP50Ms)),
+          less(`latency p99, ${name}`, 'ms', result.latencyP99Ms),
+          aside(less(`server's CPU time for each event, ${name}`, 'us', result.serverUsPerEvent)),
+          aside(plain(`client busy, ${name}`, 'of a core', result.clientBusy)),
         );
       }
-      return [...measured, ...(await eventLoopHold(server, 'fanout'))];
+      return [...measured, ...(await eventLoopPause(server, 'fanout'))];
     });
   },
 };
@@ -67,21 +68,21 @@ const EVERYDAY: readonly Everyday[] = [
   { name: '20 puts/s, 1000 watchers each', keys: 1, putsPerSecond: 20 },
 ];
 
-export const delay: Work = {
-  name: 'delay',
-  title: 'Delay of events, everyday load',
+export const latency: Work = {
+  name: 'latency',
+  title: 'Latency of events, everyday load',
   run(stage) {
     return stage.withServer(async (server) => {
       const measured: Measured[] = [];
       for (const { name, keys, putsPerSecond, goal } of EVERYDAY) {
-        const watched = Array.from({ length: keys }, (_, i) => `delay/${i}`);
+        const watched = Array.from({ length: keys }, (_, i) => `latency/${i}`);
         const result = await watch(stage, server, WATCHERS, watched, { putsPerSecond });
         measured.push(
-          less(`delay p50, ${name}`, 'ms', result.delayP50Ms),
-          less(`delay p99, ${name}`, 'ms', result.delayP99Ms, goal),
+          less(`latency p50, ${name}`, 'ms', result.latencyP50Ms),
+          less(`latency p99, ${name}`, 'ms', result.latencyP99Ms, goal),
         );
       }
-      return [...measured, ...(await eventLoopHold(server, 'everyday delay'))];
+      return [...measured, ...(await eventLoopPause(server, 'everyday latency'))];
     });
   },
 };

@@ -50,7 +50,7 @@ class Usage implements Disposable {
   }
 
   get #cpuMs(): number {
-    return this.#servers.reduce((sum, { processorMs }) => sum + processorMs, 0);
+    return this.#servers.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
   }
 
   get #writtenBytes(): number {

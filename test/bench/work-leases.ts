@@ -3,15 +3,15 @@
  * flight.
  *
  * The second work, which takes longer: what it is to the clients who put when a hundred thousand leases are at their
- * end at once: the longest time in which none of ten puts in flight was answered, from before that end until well after
- * it.
+ * end at once: the longest time in which none of ten puts in flight was acknowledged, from before that end until well
+ * after it.
  *
  *     grant all | renew all, at once | TTL | all are due, and end as fast as the server lets them
  *                                    | puts --------------------------------------------------->
  */
 
 import { connect } from '../../src/client/index.ts';
-import { eventLoopHold } from './event-loop-hold.ts';
+import { eventLoopPause } from './event-loop-pause.ts';
 import { runLoad } from './load-child.ts';
 import { less, type Measured, more, plain } from './sample.ts';
 import type { BenchServer } from './server-process.ts';
@@ -55,7 +55,7 @@ async function rates(stage: Stage, server: BenchServer): Promise<Measured[]> {
     more('leases granted, 1 connection x 1000 in flight', '1/s', result.grantsPerSecond),
     more('keepalives, 1 stream, 10,000 leases', '1/s', result.keepAlivesPerSecond),
     more('leases revoked, 1 connection x 1000 in flight', '1/s', result.revokesPerSecond),
-    ...(await eventLoopHold(server, 'leases')),
+    ...(await eventLoopPause(server, 'leases')),
   ];
 }
 
@@ -73,7 +73,7 @@ function ends(stage: Stage): (server: BenchServer) => Promise<Measured[]> {
     return [
       less('longest stall of puts while 100,000 leases end', 'ms', puts.longestStallMs, 1.2),
       plain('leases that have ended 10 s after the end of their TTL', '', ended),
-      ...(await eventLoopHold(server, '100,000 leases that end')),
+      ...(await eventLoopPause(server, '100,000 leases that end')),
     ];
   };
 }

@@ -1,6 +1,6 @@
 /**
  * Memory of a watcher that waits: by how much the server grows, after a forced collection of garbage, when as many
- * again come as are there. The first ones pay for what a server has once, however many there are: room for garbage,
+ * again come as are there. The first ones pay for what a server has once, however many there are: space for garbage,
  * compiled code, growing tables.
  *
  *     fresh server | 5000 streams, a watcher each | 5000 more           a further stream: the last two's difference

@@ -1,10 +1,10 @@
 /**
  * A million watchers on one member: ten thousand streams with a hundred each. Every second a key is put that all, one
  * in a hundred or none of them watch. Only this project's node runs. No watcher may lose an event, get one twice, or
- * get them out of order. This work is not part of the usual table; ask for it with --only.
+ * get them out of order. This work is not part of the usual table; select it with --only.
  */
 
-import { eventLoopHold } from './event-loop-hold.ts';
+import { eventLoopPause } from './event-loop-pause.ts';
 import { runLoad } from './load-child.ts';
 import { KINDS, type MillionPlan, type MillionResult } from './million-load.ts';
 import { memoryBytes } from './process-usage.ts';
@@ -35,7 +35,7 @@ export const million: Work = {
       const watchers = plan.connections * plan.streamsPerConnection * plan.watchersPerStream;
       const before = await server.settledMemoryBytes();
       const startedAt = performance.now();
-      const cpuBefore = server.processorMs;
+      const cpuBefore = server.cpuMs;
       const measured: Measured[] = [];
       const row = (measure: string, unit: string, value: number): void => {
         measured.push(plain(`a million watchers: ${measure}`, unit, value));
@@ -47,16 +47,16 @@ export const million: Work = {
           open: async () => {
             row('until all are there', 's', (performance.now() - startedAt) / 1000);
             row(
-              "server's processor time for each to be there",
+              "server's CPU time for each to be there",
               'us',
-              (1000 * (server.processorMs - cpuBefore)) / watchers,
+              (1000 * (server.cpuMs - cpuBefore)) / watchers,
             );
             row('memory of the process then, with garbage', 'MB', memoryBytes(server.pid) / 1e6);
-            measured.push(...(await eventLoopHold(server, 'a million watchers come')));
+            measured.push(...(await eventLoopPause(server, 'a million watchers come')));
             metrics = await server.metrics();
           },
           drained: async () => {
-            measured.push(...(await eventLoopHold(server, 'a million watchers, a put a second', metrics)));
+            measured.push(...(await eventLoopPause(server, 'a million watchers, a put a second', metrics)));
             const memory = await server.settledMemoryBytes();
             row('memory of the process at the end, without garbage', 'MB', memory / 1e6);
             row('of that for each watcher', 'bytes', (memory - before) / watchers);
@@ -76,20 +76,20 @@ function rowsOf(result: MillionResult): Measured[] {
     row('the most memory of the process that was seen', 'MB', serverBytesMost / 1e6),
     row('events received, none lost, doubled or out of order', '', events),
     ...KINDS.flatMap((kind, i) => {
-      const { answeredP50Ms = 0, delayP50Ms = 0, delayP99Ms = 0, delayMostMs = 0 } = kinds[i] ?? {};
+      const { acknowledgedP50Ms = 0, latencyP50Ms = 0, latencyP99Ms = 0, latencyMostMs = 0 } = kinds[i] ?? {};
       const put = `a put that ${kind} watch`;
-      const answered = row(`${put}: answered, p50`, 'ms', answeredP50Ms);
-      if (kind === 'none') return [answered];
+      const acknowledged = row(`${put}: acknowledged, p50`, 'ms', acknowledgedP50Ms);
+      if (kind === 'none') return [acknowledged];
       return [
-        answered,
-        row(`${put}: delay p50`, 'ms', delayP50Ms),
-        row(`${put}: delay p99`, 'ms', delayP99Ms),
-        row(`${put}: longest delay`, 'ms', delayMostMs),
+        acknowledged,
+        row(`${put}: latency p50`, 'ms', latencyP50Ms),
+        row(`${put}: latency p99`, 'ms', latencyP99Ms),
+        row(`${put}: longest latency`, 'ms', latencyMostMs),
       ];
     }),
-    row("server's processor time for each event", 'us', (1000 * serverMs) / events),
-    row("load process's processor time for each event", 'us', (1000 * clientMs) / events),
-    row('server busy, with a put a second', 'of a processor', serverMs / elapsedMs),
+    row("server's CPU time for each event", 'us', (1000 * serverMs) / events),
+    row("load process's CPU time for each event", 'us', (1000 * clientMs) / events),
+    row('server busy, with a put a second', 'of a core', serverMs / elapsedMs),
     row('memory of the load process', 'MB', clientBytes / 1e6),
   ];
 }

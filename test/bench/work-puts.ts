@@ -1,6 +1,6 @@
 /** Puts to one member: one client alone, and a hundred connections with ten calls in flight each. */
 
-import { eventLoopHold } from './event-loop-hold.ts';
+import { eventLoopPause } from './event-loop-pause.ts';
 import { type Clients, putRows } from './put-run.ts';
 import type { Measured } from './sample.ts';
 import type { Work } from './work.ts';
@@ -28,7 +28,7 @@ export const puts: Work = {
       for (const clients of CLIENTS) {
         measured.push(...(await putRows(stage, { port: server.port, server }, clients, SECONDS)));
       }
-      return [...measured, ...(await eventLoopHold(server, 'puts'))];
+      return [...measured, ...(await eventLoopPause(server, 'puts'))];
     });
   },
 };

@@ -1,9 +1,9 @@
 /**
- * Ranges of one key and of a thousand keys with 256-byte values, serializable (the member answers from its own store)
+ * Ranges of one key and of a thousand keys with 256-byte values, serializable (the member reads from its own store)
  * and linearizable (it makes sure of its leader first).
  */
 
-import { eventLoopHold } from './event-loop-hold.ts';
+import { eventLoopPause } from './event-loop-pause.ts';
 import { runLoad } from './load-child.ts';
 import { type RangeKind, rangeRows } from './range-run.ts';
 import type { Measured } from './sample.ts';
@@ -29,7 +29,7 @@ export const ranges: Work = {
       const measured: Measured[] = [];
       const target = { ports: [server.port], server };
       for (const kind of KINDS) measured.push(...(await rangeRows(stage, target, kind, SECONDS)));
-      return [...measured, ...(await eventLoopHold(server, 'ranges'))];
+      return [...measured, ...(await eventLoopPause(server, 'ranges'))];
     });
   },
 };

@@ -16,7 +16,7 @@ import type { Front, Stage, Work } from './work.ts';
 const MANY = 1000;
 const CONNECTIONS = 10;
 const PUTS_PER_SECOND = 200;
-/** An etcd alone can tell a thousand streams of so many puts. */
+/** An etcd alone can notify a thousand streams of so many puts. */
 const CALM_PUTS_PER_SECOND = 40;
 const VALUE_BYTES = 300;
 const KEY = 'replica';
@@ -46,19 +46,19 @@ function measure(stage: Stage, front: Front): Promise<Measured[]> {
     const memory = await memoryOfStream(stage, server);
     const one = await watch(stage, server, upstream, 1, { putsPerSecond: PUTS_PER_SECOND });
     const few = await watch(stage, server, upstream, 1, { putsPerSecond: CALM_PUTS_PER_SECOND });
-    const calm = await watch(stage, server, upstream, MANY, { putsPerSecond: CALM_PUTS_PER_SECOND });
+    const lightLoad = await watch(stage, server, upstream, MANY, { putsPerSecond: CALM_PUTS_PER_SECOND });
     const many = await watch(stage, server, upstream, MANY, { putsInFlight: 8 });
     const perPut = ({ serverUsPerEvent }: WatchResult, watchers: number): number => serverUsPerEvent * watchers;
     const calmly = `${CALM_PUTS_PER_SECOND} puts/s`;
     return [
       more(`events, ${MANY} streams`, '1/s', many.eventsPerSecond, EVENTS_GOAL),
       less('memory for each watch stream', 'bytes', memory, MEMORY_GOAL),
-      less(`delay p50, one watcher, ${PUTS_PER_SECOND} puts/s`, 'ms', one.delayP50Ms),
-      less(`delay p99, one watcher, ${PUTS_PER_SECOND} puts/s`, 'ms', one.delayP99Ms),
-      less(`delay p50 to the last of ${MANY} streams, ${calmly}`, 'ms', calm.lastP50Ms),
-      less(`delay p99 to the last of ${MANY} streams, ${calmly}`, 'ms', calm.lastP99Ms),
-      less(`etcd's processor time for each put, one watcher, ${calmly}`, 'us', perPut(few, 1)),
-      less(`etcd's processor time for each put, ${MANY} streams, ${calmly}`, 'us', perPut(calm, MANY)),
+      less(`latency p50, one watcher, ${PUTS_PER_SECOND} puts/s`, 'ms', one.latencyP50Ms),
+      less(`latency p99, one watcher, ${PUTS_PER_SECOND} puts/s`, 'ms', one.latencyP99Ms),
+      less(`latency p50 to the last of ${MANY} streams, ${calmly}`, 'ms', lightLoad.lastP50Ms),
+      less(`latency p99 to the last of ${MANY} streams, ${calmly}`, 'ms', lightLoad.lastP99Ms),
+      less(`etcd's CPU time for each put, one watcher, ${calmly}`, 'us', perPut(few, 1)),
+      less(`etcd's CPU time for each put, ${MANY} streams, ${calmly}`, 'us', perPut(lightLoad, MANY)),
     ];
   });
 }

@@ -40,10 +40,10 @@ function rows(name: string, made: PutsMade, plain?: PutsMade): Measured[] {
   const what = `puts ${name}, 100 connections x 10 in flight`;
   return [
     more(what, '1/s', made.perSecond),
-    aside(less(`${what}, server's processor time for each`, 'us', made.usPerPut)),
+    aside(less(`${what}, server's CPU time for each`, 'us', made.usPerPut)),
     ...(plain === undefined
       ? []
-      : [less(`${what}, that processor time over plain text's`, 'times', made.usPerPut / plain.usPerPut)]),
+      : [less(`${what}, that CPU time over plain text's`, 'times', made.usPerPut / plain.usPerPut)]),
   ];
 }
 
@@ -51,23 +51,23 @@ function rows(name: string, made: PutsMade, plain?: PutsMade): Measured[] {
 async function enableAuth(port: number): Promise<string> {
   const { AuthUserAddRequest, AuthRoleAddRequest, AuthRoleGrantPermissionRequest } = etcdserverpb;
   const { AuthUserGrantRoleRequest, AuthEnableRequest, AuthenticateRequest, AuthenticateResponse } = etcdserverpb;
-  const ask = (method: string, request: Uint8Array): Promise<Buffer> => call(port, `${AUTH}${method}`, request);
+  const send = (method: string, request: Uint8Array): Promise<Buffer> => call(port, `${AUTH}${method}`, request);
   for (const user of [{ name: 'root', password: 'of root' }, USER]) {
-    await ask('UserAdd', AuthUserAddRequest.encode(user).finish());
-    await ask('RoleAdd', AuthRoleAddRequest.encode({ name: user.name }).finish());
-    await ask('UserGrantRole', AuthUserGrantRoleRequest.encode({ user: user.name, role: user.name }).finish());
+    await send('UserAdd', AuthUserAddRequest.encode(user).finish());
+    await send('RoleAdd', AuthRoleAddRequest.encode({ name: user.name }).finish());
+    await send('UserGrantRole', AuthUserGrantRoleRequest.encode({ user: user.name, role: user.name }).finish());
   }
   const perm = { permType: READWRITE, key: Buffer.from(PUT_KEY) };
-  await ask('RoleGrantPermission', AuthRoleGrantPermissionRequest.encode({ name: USER.name, perm }).finish());
-  await ask('AuthEnable', AuthEnableRequest.encode({}).finish());
-  const { token } = AuthenticateResponse.decode(await ask('Authenticate', AuthenticateRequest.encode(USER).finish()));
-  await refused(port, PUT_KEY);
-  await refused(port, 'another', token);
+  await send('RoleGrantPermission', AuthRoleGrantPermissionRequest.encode({ name: USER.name, perm }).finish());
+  await send('AuthEnable', AuthEnableRequest.encode({}).finish());
+  const { token } = AuthenticateResponse.decode(await send('Authenticate', AuthenticateRequest.encode(USER).finish()));
+  await expectRejected(port, PUT_KEY);
+  await expectRejected(port, 'another', token);
   return token;
 }
 
 /** Else it would be nothing to measure. */
-async function refused(port: number, key: string, token?: string): Promise<void> {
+async function expectRejected(port: number, key: string, token?: string): Promise<void> {
   const put = etcdserverpb.PutRequest.encode({ key: Buffer.from(key), value: Buffer.from('v') }).finish();
   const wasMade = await call(port, PUT_PATH, put, token).then(
     () => true,

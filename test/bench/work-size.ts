@@ -1,12 +1,12 @@
 /**
  * The cost of many keys, with --keys of them and with ten times as many: filling an empty server, a start after a kill
- * and after an orderly stop, and then memory, a count of all keys, a range, HashKV, a compaction, a snapshot for a new
- * member, leases, and the longest hold of the event loop. This work is not part of the usual table; ask for it with
+ * and after a clean shutdown, and then memory, a count of all keys, a range, HashKV, a compaction, a snapshot for a new
+ * member, leases, and the longest event-loop pause. This work is not part of the usual table; select it with
  * --only.
  */
 
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { eventLoopHold } from './event-loop-hold.ts';
+import { eventLoopPause } from './event-loop-pause.ts';
 import { fillKey } from './fill-load.ts';
 import { grantLeases, revokeLeases } from './lease-load.ts';
 import { runLoad } from './load-child.ts';
@@ -48,7 +48,7 @@ async function measure(stage: Stage, keys: number): Promise<Measured[]> {
   const filled = await stage.withServerOn(directory, async (server) => {
     const before = server.isNode ? await server.metrics() : '';
     const seconds = await secondsFor(() => fill(server, keys));
-    const holds = await eventLoopHold(server, `filling ${of}`, before);
+    const holds = await eventLoopPause(server, `filling ${of}`, before);
     await server.kill();
     return [less(`${of}: filling`, 's', seconds), ...holds];
   });
@@ -56,7 +56,7 @@ async function measure(stage: Stage, keys: number): Promise<Measured[]> {
     less(`${of}: start after it was killed`, 's', startMs / 1000),
   ]);
   const found = await stage.withServerOn(directory, async (server) => [
-    less(`${of}: start after an orderly stop`, 's', server.startMs / 1000),
+    less(`${of}: start after a clean shutdown`, 's', server.startMs / 1000),
     ...(await use(server, keys, of)),
     ...(await join(stage, server, of)),
     ...(await lease(server, keys, of)),
@@ -91,7 +91,7 @@ async function use(server: BenchServer, keys: number, of: string): Promise<Measu
     const request = pb.CompactionRequest.encode({ revision, physical: true }).finish();
     await call(server.port, COMPACT_PATH, request, undefined, DONE_WITHIN_MS);
   });
-  const holds = await eventLoopHold(server, `reading and compacting ${of}`, before);
+  const holds = await eventLoopPause(server, `reading and compacting ${of}`, before);
   return [
     less(`${of}: memory then`, 'MB', memoryBytes / 1e6),
     less(`${of}: counting all`, 'ms', 1000 * counting),
@@ -102,7 +102,7 @@ async function use(server: BenchServer, keys: number, of: string): Promise<Measu
   ];
 }
 
-/** Not for etcd: on its leader's processor, its learner did not have a million keys after five minutes. */
+/** Not for etcd: on its leader's core, its learner did not have a million keys after five minutes. */
 async function join(stage: Stage, server: BenchServer, of: string): Promise<Measured[]> {
   if (!server.isNode) return [];
   const before = await server.metrics();
@@ -112,7 +112,7 @@ async function join(stage: Stage, server: BenchServer, of: string): Promise<Meas
     return [
       less(`${of}: a new member gets them, from the start of its process`, 's', learner.startMs / 1000),
       less(`${of}: what it is sent`, 'MB', bytes / 1e6),
-      ...(await eventLoopHold(server, `sending ${of} to a new member`, before)),
+      ...(await eventLoopPause(server, `sending ${of} to a new member`, before)),
     ];
   });
 }
@@ -127,7 +127,7 @@ async function lease(server: BenchServer, keys: number, of: string): Promise<Mea
     await grantLeases(plan);
     await runLoad({ kind: 'fill', ...job, isLeased: true });
   });
-  const holds = await eventLoopHold(server, `leasing a tenth of ${of}`, before);
+  const holds = await eventLoopPause(server, `leasing a tenth of ${of}`, before);
   const memoryBytes = await server.settledMemoryBytes();
   const revoking = await secondsFor(() => revokeLeases(plan));
   const left = Number((await range(server, 0, keys, true)).count);

@@ -1,13 +1,13 @@
 /**
- * One watcher whose client has stopped reading, among a hundred that read, while puts go on at a steady rate (open
+ * One watcher whose client has stopped reading, among a hundred that read, while puts continue at a steady rate (open
  * loop): the others must not notice, and the server must not keep all that the one has not taken.
  *
  *     none stuck | one on its own connection | one on a shared connection | shared | own | none | none | …
  *
  * A p99 of some hundred puts is made by four of them: by whatever the disk or the collector of garbage did just then.
- * So the three kinds of run take turns, in changing order, and each kind's delays are put together. In the first turn,
- * memory is measured right before and after each run; what has grown in the run without, the history of the store, is
- * subtracted.
+ * So the three kinds of run take turns, in changing order, and each kind's latencies are put together. In the first
+ * turn, memory is measured right before and after each run; what has grown in the run without, the history of the
+ * store, is subtracted.
  */
 
 import { type LatencyCounts, LatencyHistogram } from './latency-histogram.ts';
@@ -37,25 +37,25 @@ export const slowWatcher: Work = {
       // Warms the server up.
       await runLoad(jobOf(stage, server, 'none', WARM_UP_MS));
       const grown = new Map<Kind, number>();
-      const delays = new Map<Kind, LatencyCounts[]>();
+      const latencies = new Map<Kind, LatencyCounts[]>();
       for (const kind of KINDS) {
         const first = await runAndWeigh(stage, server, kind);
         grown.set(kind, first.grownBytes);
-        delays.set(kind, [first.delays]);
+        latencies.set(kind, [first.latencies]);
       }
       for (let turn = 1; turn < (stage.isQuick ? 1 : TURNS); turn++) {
         for (const kind of turn % 2 === 0 ? KINDS : KINDS.toReversed()) {
           const result = await runLoad(jobOf(stage, server, kind, MEASURE_MS));
-          delays.get(kind)?.push(result.delays);
+          latencies.get(kind)?.push(result.latencies);
         }
       }
-      const p99Ms = (kind: Kind): number => LatencyHistogram.of(...(delays.get(kind) ?? [])).quantileMs(0.99);
+      const p99Ms = (kind: Kind): number => LatencyHistogram.of(...(latencies.get(kind) ?? [])).quantileMs(0.99);
       const rowsOf = (kind: Kind, name: string): Measured[] => [
-        less(`delay p99 of the others, ${name}`, 'ms', p99Ms(kind), 1.5),
+        less(`latency p99 of the others, ${name}`, 'ms', p99Ms(kind), 1.5),
         aside(plain(`memory kept for it, ${name}`, 'MB', ((grown.get(kind) ?? 0) - (grown.get('none') ?? 0)) / 1e6)),
       ];
       return [
-        less('delay p99 of 100 watchers, none stuck', 'ms', p99Ms('none'), 1.5),
+        less('latency p99 of 100 watchers, none stuck', 'ms', p99Ms('none'), 1.5),
         ...rowsOf('alone', 'one stuck, alone on its connection'),
         ...rowsOf('shared', 'one stuck, on a shared connection'),
       ];
@@ -81,13 +81,13 @@ async function runAndWeigh(
   stage: Stage,
   server: BenchServer,
   kind: Kind,
-): Promise<{ readonly delays: LatencyCounts; readonly grownBytes: number }> {
+): Promise<{ readonly latencies: LatencyCounts; readonly grownBytes: number }> {
   const before = await server.settledMemoryBytes();
   let after = before;
-  const { delays } = await runLoad(jobOf(stage, server, kind, MEASURE_MS), {
+  const { latencies } = await runLoad(jobOf(stage, server, kind, MEASURE_MS), {
     drained: async () => {
       after = await server.settledMemoryBytes();
     },
   });
-  return { delays, grownBytes: after - before };
+  return { latencies, grownBytes: after - before };
 }

@@ -1,7 +1,7 @@
 /**
- * Start-up with many keys (a million, of 256-byte values, unless asked for fewer): from the start of the process to its
- * first answer to a linearizable read. The data is loaded once for each side, outside of what is timed, and the server
- * stopped in good order each time. The files are in the page cache, for both.
+ * Start-up with many keys (a million, of 256-byte values, unless --keys says otherwise): from the start of the process
+ * to its first response to a linearizable read. The data is loaded once for each side, outside of what is timed, and
+ * the server stopped gracefully each time. The files are in the page cache, for both.
  */
 
 import { etcdserverpb } from '../../src/gen/etcd.js';

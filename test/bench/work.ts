@@ -1,4 +1,4 @@
-/** A piece of work that the bench gives to one server, a round at a time, and what it may use for that. */
+/** A workload that the bench gives to one server, a round at a time, and what it may use for that. */
 
 import type { BenchCluster } from './bench-cluster.ts';
 import type { Measured } from './sample.ts';
@@ -10,13 +10,15 @@ export interface Work {
   readonly name: string;
   /** The heading of its rows. */
   readonly title: string;
-  /** Fewer rounds than asked for, where a round takes long. */
+  /** Fewer rounds than requested, where a round takes long. */
   readonly roundsMax?: number;
   /** For a work that is no race. */
   readonly onlySide?: Side;
   /** Servers and load share all cores. By default each server is pinned to one, and the load to the others. */
   readonly isUnpinned?: boolean;
-  /** One round on one side, which is the only one at work meanwhile. Throws if anything fails or an answer is wrong. */
+  /**
+   * One round on one side, which is the only one at work meanwhile. Throws if anything fails or a response is wrong.
+   */
   run(stage: Stage): Promise<Measured[]>;
 }
 

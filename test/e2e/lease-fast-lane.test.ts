@@ -49,7 +49,7 @@ test('10,000 leases on one stream stay alive while puts saturate the node', asyn
       },
     },
   );
-  expect({ alive, ended, answered: kept.answered }).toEqual({
+  expect({ alive, ended, acknowledged: kept.answered }).toEqual({
     alive: LEASES,
     ended: '0',
     answered: LEASES * (ROUNDS + 1),

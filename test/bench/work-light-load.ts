@@ -26,14 +26,14 @@ const SETTLE_MS = 2000;
 const IDLE_TIMES = 5;
 const IDLE_MS = 4000;
 
-/** The last one is the issue of most watchers: how soon does a follower tell them? */
+/** The last one is the issue of most watchers: how soon does a follower notify them? */
 const PUTS_PER_SECOND = [10, 50, 100] as const;
 const PACED_MS = 3000;
 const WATCHERS = 100;
 const VALUE_BYTES = 256;
 
-export const calm: Work = {
-  name: 'calm',
+export const lightLoad: Work = {
+  name: 'light-load',
   title: 'Three members with little to do',
   run(stage) {
     return stage.withCluster(async (members) => {
@@ -62,17 +62,17 @@ async function singlePuts(stage: Stage, members: BenchCluster, step: (typeof FIR
   }
   return [
     more(name, '1/s', 1 / secondsPerPut, step.goal),
-    aside(less(`${name}, servers' processor time for each`, 'us', usPerPut)),
+    aside(less(`${name}, servers' CPU time for each`, 'us', usPerPut)),
   ];
 }
 
 async function idle(stage: Stage, members: BenchCluster): Promise<Measured> {
   await stage.pass();
-  const before = members.processorMs;
+  const before = members.cpuMs;
   const ms = stage.isQuick ? 200 : IDLE_MS;
   await sleep(ms);
-  const share = (members.processorMs - before) / members.members.length / ms;
-  return less('three members, idle, processor time of each', '%', share * 100, 1);
+  const share = (members.cpuMs - before) / members.members.length / ms;
+  return less('three members, idle, CPU time of each', '%', share * 100, 1);
 }
 
 /** Events are awaited on a follower while the puts go through the leader. */
@@ -80,7 +80,7 @@ async function paced(stage: Stage, members: BenchCluster, putsPerSecond: number)
   await stage.pass();
   const leader = await members.leader();
   const [follower = leader] = members.others(leader);
-  const { delayP50Ms, delayP99Ms } = await runLoad({
+  const { latencyP50Ms, latencyP99Ms } = await runLoad({
     kind: 'watch',
     port: follower.port,
     putPort: leader.port,
@@ -98,5 +98,5 @@ async function paced(stage: Stage, members: BenchCluster, putsPerSecond: number)
     stuck: 'none',
   });
   const name = `from a put through the leader to a watcher on a follower, ${putsPerSecond} puts/s`;
-  return [less(`delay p50 ${name}`, 'ms', delayP50Ms, 1.2), less(`delay p99 ${name}`, 'ms', delayP99Ms, 1.2)];
+  return [less(`latency p50 ${name}`, 'ms', latencyP50Ms, 1.2), less(`latency p99 ${name}`, 'ms', latencyP99Ms, 1.2)];
 }

@@ -1,5 +1,5 @@
 /**
- * A WatchResponse read in place, as far as it takes to see that it is a whole one and which puts it tells of:
+ * A WatchResponse read in place, as far as it takes to see that it is a whole one and which puts it carries:
  *
  *     WatchResponse { header = 1, watch_id = 2, created = 3, canceled = 4 …, events = 11 { kv = 2 { … value = 5 } } }
  *
@@ -13,8 +13,8 @@ const TAG_CANCELED = 0x20;
 const TAG_EVENT = 0x5a;
 const TAG_VALUE = 0x2a;
 
-/** One object, filled anew with each answer. */
-export class WatchAnswer {
+/** One object, refilled with each response. */
+export class WatchResponse {
   watchId = 0;
   isCreated = false;
   isCanceled = false;
@@ -48,7 +48,7 @@ export class WatchAnswer {
     }
   }
 
-  /** The number of the put that the event tells of; undefined if it does not end with what was put. */
+  /** The number of the put that the event carries; undefined if it does not end with what was put. */
   putNumber(event: number, bytes: DataView): number | undefined {
     const value = (this.#eventEnds[event] ?? 0) - this.#valueBytes;
     // The length of a value from 128 to 16383 bytes takes two.
@@ -57,7 +57,7 @@ export class WatchAnswer {
   }
 }
 
-/** The varint at a place, for lengths: below 2^28. */
+/** The varint at an offset, for lengths: below 2^28. */
 function lengthAt(bytes: DataView, at: number): number {
   const first = bytes.getUint8(at);
   if (first < 128) return first;
