@@ -9,7 +9,7 @@
  *            |____________________/                           \
  *                  |_______________________________________ /
  *
- * A slot has a slab's place and an offset, or 0 if it is empty; the key is in the slab. A value that was handed out is
+ * A slot has a slab's index and an offset, or 0 if it is empty; the key is in the slab. A value that was handed out is
  * a view of its slab and keeps it in memory as long as it is in use. Slabs are never overwritten.
  *
  * Slabs belong to generations, each with a table of its own. New records go into the youngest one. When that has its
@@ -22,25 +22,28 @@ import { assert, type Bytes } from '../../base/index.ts';
 import { RECORD_HEAD_BYTES, writeRecordValue } from './record-encoding.ts';
 import { recordHash } from './record-hash.ts';
 
-/** For all slabs. */
+/** The default budget, for slabs and tables together. */
 export const CACHE_BYTES: number = 64 * 1024 * 1024;
 const SLAB_BYTES = 64 * 1024;
 /** A larger record gets a slab of its own, so that little space is wasted at the end of a slab. */
 const SHARED_ENTRY_BYTES_MAX = SLAB_BYTES / 8;
 /** More would use the budget better, and take longer to search. */
 const GENERATIONS = 4;
+/** A slot and its tag. */
+const SLOT_BYTES = 5;
 /**
- * The first size of a generation's table. It grows only if more records wait to be written, and a quarter of it stays
- * free.
+ * A generation's table has one slot for up to this many bytes of its budget. It grows only if more records wait to be
+ * written, and a quarter of it stays free.
  */
-const SLOTS = 1 << 19;
+const BYTES_PER_SLOT = 64;
+const SLOTS_MIN = 16;
 
 /** Before each value: main (8 bytes), sub (4), length (4). Entries begin at multiples of 8. */
 const ENTRY_HEAD_BYTES = 16;
 /** Stands for the length of a deleted record. */
 const DELETED = 0xffff_ffff;
 
-/** A slot: offset in units of 8 bytes (13 bits), and the slab's place in its generation plus one (19 bits). */
+/** A slot: offset in units of 8 bytes (13 bits), and the slab's index in its generation plus one (19 bits). */
 const OFFSET_BITS = 13;
 const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
 const SLABS_MAX = (1 << 19) - 1;
@@ -100,12 +103,12 @@ class Generation {
     return this.#slabAt(at);
   }
 
-  /** Makes room for a record. Returns its slab, and its offset in `at`. */
+  /** Allocates a record. Returns its slab, and its offset in `at`. */
   add(hash: number, main: number, sub: number, length: number): Slab {
     if (this.isFull) this.#grow();
     const entryBytes = entryBytesOf(length);
-    const place = this.#placeFor(entryBytes);
-    const slab = this.#slabs[place] as Slab;
+    const index = this.#slabFor(entryBytes);
+    const slab = this.#slabs[index] as Slab;
     const offset = slab.used;
     slab.used += entryBytes;
     slab.doubles[offset / 8] = main;
@@ -114,21 +117,21 @@ class Generation {
     const slot = this.#slotOf(hash, main, sub);
     if (this.#tags[slot] === FREE) this.count++;
     this.#tags[slot] = tagOf(hash);
-    this.#slots[slot] = (place + 1) * (1 << OFFSET_BITS) + offset / 8;
+    this.#slots[slot] = (index + 1) * (1 << OFFSET_BITS) + offset / 8;
     this.at = offset;
     return slab;
   }
 
-  #placeFor(entryBytes: number): number {
+  #slabFor(entryBytes: number): number {
     const isShared = entryBytes <= SHARED_ENTRY_BYTES_MAX;
     const shared = this.#shared < 0 ? undefined : this.#slabs[this.#shared];
     if (isShared && shared !== undefined && shared.used + entryBytes <= shared.bytes.length) return this.#shared;
     const slabBytes = isShared ? SLAB_BYTES : entryBytes;
     assert(this.#slabs.length < SLABS_MAX, 'too many records wait to be written');
-    const place = this.#slabs.push(new Slab(slabBytes)) - 1;
+    const index = this.#slabs.push(new Slab(slabBytes)) - 1;
     this.bytes += slabBytes;
-    if (isShared) this.#shared = place;
-    return place;
+    if (isShared) this.#shared = index;
+    return index;
   }
 
   /** The record's slot, or the empty one where it belongs. */
@@ -176,8 +179,8 @@ export class RecordCache {
   #writtenBatch = 0;
 
   /** `slots`: the first size of a table, a power of two. */
-  constructor(budgetBytes: number = CACHE_BYTES, slots: number = SLOTS) {
-    this.#generationBytes = budgetBytes / GENERATIONS;
+  constructor(budgetBytes: number = CACHE_BYTES, slots: number = slotsFor(budgetBytes / GENERATIONS)) {
+    this.#generationBytes = budgetBytes / GENERATIONS - slots * SLOT_BYTES;
     this.#slots = slots;
     this.#generations = [new Generation(slots)];
   }
@@ -240,10 +243,10 @@ export class RecordCache {
   #youngest(batch: number): Generation {
     let youngest = this.#generations[0] as Generation;
     if (youngest.bytes >= this.#generationBytes || youngest.isFull) {
-      const isRoom = this.#generations.length < GENERATIONS;
+      const canAdd = this.#generations.length < GENERATIONS;
       const isOldestWritten = (this.#generations.at(-1) as Generation).batch <= this.#writtenBatch;
-      if (isRoom || isOldestWritten) {
-        if (!isRoom) this.#generations.pop();
+      if (canAdd || isOldestWritten) {
+        if (!canAdd) this.#generations.pop();
         youngest = new Generation(this.#slots);
         this.#generations.unshift(youngest);
       }
@@ -251,6 +254,10 @@ export class RecordCache {
     if (batch > youngest.batch) youngest.batch = batch;
     return youngest;
   }
+}
+
+function slotsFor(generationBytes: number): number {
+  return 2 ** Math.ceil(Math.log2(Math.max(SLOTS_MIN, generationBytes / BYTES_PER_SLOT)));
 }
 
 function entryBytesOf(length: number): number {
