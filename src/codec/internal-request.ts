@@ -5,7 +5,7 @@
  *     a2 06 04 | 08 e8 07 | 22 03 | 0a 01 6b      header { ID 1000 }, put { key "k" }
  *     header     ID        put      request
  *
- * Exactly one of the many request fields is set. Its number tells the kind of request.
+ * Exactly one of the many request fields is set. Its number gives the kind of request.
  */
 
 import { type Author, NOBODY } from '../auth/index.ts';

@@ -21,7 +21,7 @@ export interface Entry {
   readonly data: Bytes;
 }
 
-/** The state that a member must have on disk before it answers a message. */
+/** The state that a member must have on disk before it responds to a message. */
 export interface HardState {
   readonly term: number;
   /** The member that it voted for in `term`; 0n for none. */

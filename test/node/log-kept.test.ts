@@ -160,7 +160,7 @@ async function kept(isThere: boolean): Promise<number> {
   return raft.status().applied - raft.status().offset;
 }
 
-test('large entries are kept for a connected follower, and some for one that is away', async () => {
+test('large entries are kept for a connected follower, and some for one that is down', async () => {
   expect(await kept(true)).toBeGreaterThan(70);
   expect(await kept(false)).toBe(63);
 });

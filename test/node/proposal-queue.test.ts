@@ -7,7 +7,7 @@ import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const LEADERLESS_MS = 5000;
 
-/** A leader that takes proposals while it has room. */
+/** A leader that takes proposals up to its capacity. */
 class Leader {
   readonly isLeader = true;
   readonly isTransferring = false;
@@ -62,7 +62,7 @@ test('proposals wait, in their order, while too much is uncommitted', () => {
   expect(codes).toEqual([]);
 });
 
-test('a change of members does not wait for room', () => {
+test('a change of members does not wait for space', () => {
   const codes: string[] = [];
   setUp().queue.change({ kind: 'leaveJoint' }, new Uint8Array(), proposed(codes).failed);
   expect(codes).toEqual(['tooManyRequests']);

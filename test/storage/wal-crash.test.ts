@@ -105,7 +105,7 @@ class Life {
     return this.hand([{ mark }], this.wal.markSnapshot(mark));
   }
 
-  /** A snapshot takes the place of the log. It may be behind the log's end, whose entries were never committed then. */
+  /** A snapshot replaces the log. It may be behind the log's end, whose entries were never committed then. */
   reset(): Promise<void> {
     this.lastIndex = this.floor + 1 + this.#pick(this.lastIndex - this.floor + 10);
     this.floor = this.lastIndex;
@@ -223,7 +223,8 @@ test('corruption of a closed log is rejected, or has no effect', async () => {
         const files = (await disk.list('/d')).filter((name) => name.endsWith('.wal'));
         const bytes = disk.bytesOf(`/d/${present(files[below(life.random, files.length)], 'a file')}`);
         const at = below(life.random, bytes.length);
-        // No longer than a seal: of the two seals at the end one is left. More cannot be told from a tear (wal-end.ts).
+        // No longer than a seal: of the two seals at the end one is left. More cannot be changes from a tear
+        // (wal-end.ts).
         const length = 1 + below(life.random, 32);
         for (let byte = at; byte < Math.min(bytes.length, at + length); byte++) {
           bytes[byte] = (bytes[byte] ?? 0) ^ (1 + below(life.random, 255));

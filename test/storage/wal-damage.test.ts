@@ -45,7 +45,7 @@ async function opened(disk: MemoryDisk): Promise<string> {
     const found = await Wal.open(disk, '/d', OPTIONS);
     return `${stateOf(found)}${found.cut === undefined ? '' : `\ncut ${found.cut.bytes}`}`;
   } catch (error) {
-    if (error instanceof WalCorruptError) return 'damaged';
+    if (error instanceof WalCorruptError) return 'corrupt';
     throw error;
   }
 }
@@ -64,24 +64,24 @@ describe('a byte is corrupt', () => {
     ['one of its bits is', (at) => 1 << (at % 8)],
     ['another of its bits is', (at) => 1 << ((at + 3) % 8)],
   ])('%s flipped: rejected, or nothing is lost', async (_, maskOf) => {
-    const counts = { damaged: 0, intact: 0, cut: 0 };
+    const counts = { corrupt: 0, intact: 0, cut: 0 };
     for (const file of await filesOf(disk)) {
       for (let at = 0; at < disk.bytesOf(file).length; at++) {
         const copy = disk.copy();
         const bytes = copy.bytesOf(file);
         bytes[at] = (bytes[at] ?? 0) ^ maskOf(at);
         const state = await opened(copy);
-        if (state === 'damaged') counts.damaged++;
+        if (state === 'corrupt') counts.corrupt++;
         else if (state === intact) counts.intact++;
         else {
-          // A byte behind the end, or of the last seal: it is cut off, and that is all.
+          // A byte behind the end, or of the last seal: it is truncated, and that is all.
           expect(state.split('\ncut ')[0], `${file} at ${at}`).toBe(intact);
           counts.cut++;
         }
       }
     }
     // 4.6 KB are written; behind the end of the files before the last nothing is looked at.
-    expect(counts.damaged).toBeGreaterThan(4000);
+    expect(counts.corrupt).toBeGreaterThan(4000);
     expect(counts.intact).toBeGreaterThan(0);
     expect(counts.cut).toBeGreaterThan(0);
   });

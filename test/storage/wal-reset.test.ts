@@ -1,4 +1,4 @@
-/** A snapshot takes the place of the log. */
+/** A snapshot replaces the log. */
 
 import { expect, test } from 'vitest';
 import { InvariantError } from '../../src/base/index.ts';
@@ -41,7 +41,7 @@ test.each([
   await again.wal.close();
 });
 
-test('the log begins anew in a small file, and goes on in larger ones', async () => {
+test('the log restarts in a small file, and continues in larger ones', async () => {
   const disk = new MemoryDisk();
   await disk.makeDirectory('/d');
   const options = { segmentBytes: 6 * 1024 * 1024 };
@@ -98,7 +98,7 @@ test('a reset cannot go back', async () => {
   await wal.close();
 });
 
-test('without room for a new file a reset and later appends wait', async () => {
+test('without space for a new file a reset and later appends wait', async () => {
   const { disk, wal } = await opened();
   disk.setFreeBytes(0);
   for (let index = 1; !wal.isShortOfSpace; index++) {
@@ -116,10 +116,10 @@ test('without room for a new file a reset and later appends wait', async () => {
   expect(indexesOf(await reopened(disk, wal))).toBe('101@2..102@2');
 });
 
-test("a gap between two files is damage, unless the header has a snapshot's mark", async () => {
+test("a gap between two files is corruption, unless the header has a snapshot's mark", async () => {
   const { disk, wal } = await opened();
   for (let index = 1; index <= 60; index++) await wal.append([entry(index, 1, 100)]);
-  // Then the entries of the file are of no use, and nothing but its name shows the damage.
+  // Then the entries of the file are of no use, and nothing but its name shows the corruption.
   await wal.markSnapshot(mark(60, 1));
   await wal.close();
   const files = await disk.list('/d');

@@ -1,4 +1,4 @@
-/** A disk that runs full under the log, and has room again. */
+/** A disk that runs full under the log, and has space again. */
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -16,14 +16,14 @@ const SEED = Number(process.env['WAL_SPACE_SEED'] ?? 20_260_103);
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-async function opened(): Promise<{ disk: MemoryDisk; wal: Wal; clock: SimulatedClock; told: boolean[] }> {
+async function opened(): Promise<{ disk: MemoryDisk; wal: Wal; clock: SimulatedClock; changes: boolean[] }> {
   const disk = new MemoryDisk();
   await disk.makeDirectory('/d');
   const clock = new SimulatedClock();
-  const told: boolean[] = [];
-  const onSpaceChange = (isShort: boolean): void => void told.push(isShort);
+  const changes: boolean[] = [];
+  const onSpaceChange = (isShort: boolean): void => void changes.push(isShort);
   const wal = await Wal.create(disk, '/d', METADATA, { segmentBytes: SEGMENT_BYTES, clock, onSpaceChange });
-  return { disk, wal, clock, told };
+  return { disk, wal, clock, changes };
 }
 
 /** Appends one after the other until the log says that it is short of space. Returns the last index. */
@@ -47,11 +47,11 @@ async function append(wal: Wal, entries: readonly Entry[]): Promise<string> {
   }
 }
 
-test('the log is short of space when a file is half full and there is no room for the next one', async () => {
-  const { disk, wal, clock, told } = await opened();
+test('the log is short of space when a file is half full and there is no space for the next one', async () => {
+  const { disk, wal, clock, changes } = await opened();
   disk.setFreeBytes(SEGMENT_BYTES - 1);
   const last = await appendUntilShort(wal);
-  expect(told).toEqual([true]);
+  expect(changes).toEqual([true]);
   expect(wal.bytesWritten).toBeGreaterThan(SEGMENT_BYTES * 0.4);
   expect(wal.bytesWritten).toBeLessThan(SEGMENT_BYTES * 0.6);
   for (let index = last + 1; index <= last + 5; index++) await wal.append([entry(index, 1, 100)]);
@@ -63,7 +63,7 @@ test('the log is short of space when a file is half full and there is no room fo
   clock.advance(1);
   await turn();
   expect(wal.isShortOfSpace).toBe(false);
-  expect(told).toEqual([true, false]);
+  expect(changes).toEqual([true, false]);
   for (let index = last + 6; index <= last + 20; index++) await wal.append([entry(index, 1, 100)]);
   await wal.close();
   expect(indexesOf(await Wal.open(disk, '/d'))).toBe(`1..${last + 20}`);
@@ -87,7 +87,7 @@ class CountingDisk extends MemoryDisk {
   }
 }
 
-test('a log that finds no room for a file leaves the store what there is', async () => {
+test('a log that finds no space for a file leaves the store what there is', async () => {
   const disk = new CountingDisk();
   await disk.makeDirectory('/d');
   const wal = await Wal.create(disk, '/d', METADATA, { segmentBytes: SEGMENT_BYTES, clock: new SimulatedClock() });
@@ -115,7 +115,7 @@ test('a young log on a full disk has most of its small file left for pending wri
   expect(indexesOf(await Wal.open(disk, '/d'))).toBe(`1..${index + 30}`);
 });
 
-test('pending appends wait for room', async () => {
+test('pending appends wait for space', async () => {
   const { disk, wal, clock } = await opened();
   disk.setFreeBytes(0);
   const under = Array.from({ length: 100 }, () => undefined).map(async (_, at) => {
@@ -133,7 +133,7 @@ test('pending appends wait for room', async () => {
   await wal.close();
 });
 
-test('entries that are larger than the small file after a snapshot wait for room, too', async () => {
+test('entries that are larger than the small file after a snapshot wait for space, too', async () => {
   const disk = new MemoryDisk();
   await disk.makeDirectory('/d');
   const clock = new SimulatedClock();
@@ -150,8 +150,8 @@ test('entries that are larger than the small file after a snapshot wait for room
   expect(indexesOf(await Wal.open(disk, '/d'))).toBe('8..8');
 });
 
-test('a release makes room', async () => {
-  const { disk, wal, told } = await opened();
+test('a release frees space', async () => {
+  const { disk, wal, changes } = await opened();
   for (let index = 1; index <= 40; index++) await wal.append([entry(index, 1, 100)]);
   disk.setFreeBytes(0);
   const last = await appendUntilShort(wal);
@@ -159,12 +159,12 @@ test('a release makes room', async () => {
   await wal.release(last);
   await turn();
   expect(wal.isShortOfSpace).toBe(false);
-  expect(told.at(-1)).toBe(false);
+  expect(changes.at(-1)).toBe(false);
   for (let index = last + 1; index <= last + 30; index++) await wal.append([entry(index, 1, 100)]);
   await wal.close();
 });
 
-test('closing does not wait for room; the waiting appends fail definitely', async () => {
+test('closing does not wait for space; the waiting appends fail definitely', async () => {
   const { disk, wal, clock } = await opened();
   disk.setFreeBytes(0);
   const results: string[] = [];

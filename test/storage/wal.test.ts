@@ -39,7 +39,7 @@ test('an append is acknowledged after its sync', async () => {
   await wal.close();
 });
 
-test.each([0, 1, 8, 100, 150])('a write that fails after %d bytes is undone, and the log goes on', async (written) => {
+test.each([0, 1, 8, 100, 150])('a write that fails after %d bytes is undone, and the log stays usable', async (written) => {
   const disk = await memoryDisk();
   const wal = await Wal.create(disk, '/d', METADATA, OPTIONS);
   await wal.append(entries(1, 3), hardState(1, 2));
@@ -60,7 +60,7 @@ test('the zeros at the end of a large file are not loaded, and change nothing', 
   const options = { segmentBytes: 4 * 1024 * 1024 };
   const path = '/d/0000000000000000-0000000000000000.wal';
   const wal = await Wal.create(disk, '/d', METADATA, options);
-  // Up to 1.2 MB, so that the last record ends amid a piece.
+  // Up to 1.2 MB, so that the last record ends within a chunk.
   for (let index = 1; index <= 12; index++) await wal.append([entry(index, 1, 100_000)], hardState(1, index));
   await wal.close();
   const found = await Wal.open(disk, '/d', options);
@@ -72,7 +72,7 @@ test('the zeros at the end of a large file are not loaded, and change nothing', 
   expect(indexesOf(await Wal.open(disk, '/d', options))).toBe('1..13');
 });
 
-test('a log begins in a small file, and goes on in a larger one, also after a start', async () => {
+test('a log begins in a small file, and continues in a larger one, also after a start', async () => {
   const disk = await memoryDisk();
   const wal = await Wal.create(disk, '/d', METADATA);
   await wal.append([entry(1, 1, 1_000_000)]);
@@ -113,7 +113,7 @@ test('a synced group succeeds even if its confirmation cannot be written', async
   expect(indexesOf(await Wal.open(disk.kill(), '/d', OPTIONS))).toBe('1..2');
 });
 
-test('a full disk does not stop the current file; without room for the next one appends wait', async () => {
+test('a full disk does not stop the current file; without space for the next one appends wait', async () => {
   const disk = await memoryDisk();
   const wal = await Wal.create(disk, '/d', METADATA, OPTIONS);
   disk.setFreeBytes(1000);

@@ -74,7 +74,7 @@ export function diskSuite(name: string, make: () => Promise<DiskUnderTest>): voi
     expect(await content(disk, `${directory}/a`)).toBe('he\0\0');
   });
 
-  withDisk('create refuses a name that is taken, open one that is not', async (disk, directory) => {
+  withDisk('create rejects a name that is taken, open one that is not', async (disk, directory) => {
     const file = await disk.create(`${directory}/a`);
     await file.close();
     expect(await codeOf(disk.create(`${directory}/a`))).toBe('EEXIST');

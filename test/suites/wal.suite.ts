@@ -229,7 +229,7 @@ export function walSuite(name: string, make: () => Promise<DiskUnderTest>): void
     await wal.close();
   });
 
-  withDisk('a closed log has written what it was given, and refuses more', async (disk, directory) => {
+  withDisk('a closed log has written what it was given, and rejects more', async (disk, directory) => {
     const wal = await Wal.create(disk, directory, METADATA, OPTIONS);
     const last = wal.append(entries(1, 5));
     await wal.close();

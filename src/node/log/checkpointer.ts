@@ -89,7 +89,7 @@ export class Checkpointer {
       this.#last = stored.index;
       this.#options.done(stored.index);
     } catch (error) {
-      // A store that was replaced is closed, whatever is under way.
+      // A store that was replaced is closed, even during a checkpoint.
       if (generation === this.#generation) this.#options.failed(error as Error);
     }
   }

@@ -7,7 +7,7 @@
 import type { Clock, Timer } from '../../base/index.ts';
 
 export const RESEND_MS_MIN = 500;
-/** When there is room on the disk again, the member waits for at most this long. */
+/** When the disk has free space again, the member waits for at most this long. */
 export const RESEND_MS_MAX = 30_000;
 
 export class SnapshotBackoff {
@@ -31,7 +31,7 @@ export class SnapshotBackoff {
     this.#lengthsMs.delete(member);
   }
 
-  /** The member has connected to this one, so it may have been started again, with more room. */
+  /** The member has connected to this one, so it may have been started again, with more disk space. */
   met(member: string): void {
     const pause = this.#pauses.get(member);
     if (pause === undefined) return;

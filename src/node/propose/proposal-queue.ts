@@ -1,11 +1,11 @@
 /**
  * Proposals between their callers and the log of some leader:
  *
- *     add -> waiting -> handed to the leader -> in its log -> applied       proposer.ts hears of the outcome
+ *     add -> waiting -> handed to the leader -> in its log -> applied       proposer.ts gets the outcome
  *               ^                |
- *               '- turned away, or lost with its leader: in no log, so it is proposed again
+ *               '- rejected, or lost with its leader: in no log, so it is proposed again
  *
- * A leader turns proposals away while too many bytes are uncommitted. They wait until it has committed some. A proposal
+ * A leader rejects proposals while too many bytes are uncommitted. They wait until it has committed some. A proposal
  * that waits for a leader for too long fails with noLeader. That is definite: it was never in any log.
  */
 
@@ -23,11 +23,11 @@ export interface ProposalQueueOptions {
   readonly isConnected: (member: MemberId) => boolean;
   /** How long a proposal waits while there is no leader, or none that is connected. */
   readonly leaderlessMs: number;
-  /** Asks for a call of handOver() at the end of this turn. */
+  /** Schedules handOver() for the end of this event-loop iteration. */
   readonly wake: () => void;
 }
 
-/** Limits for one turn: an entry takes some 5 us until it is in the buffer of the write-ahead log. */
+/** Limits for one event-loop iteration: an entry takes some 5 us until it is in the buffer of the write-ahead log. */
 const BATCH_ENTRIES_MAX = 512;
 const BATCH_BYTES_MAX = 1024 * 1024;
 
@@ -73,25 +73,25 @@ export class ProposalQueue {
   #waiting: QueuedProposal[] = [];
   #waitingBytes = 0;
   #added = 0;
-  /** The leader has turned proposals away. It gets no more until the next tick, or until another member leads. */
-  #isTurnedAway = false;
+  /** The leader has rejected proposals. It gets no more until the next tick, or until another member leads. */
+  #isLeaderRejecting = false;
   /** Too much is uncommitted. The leader gets no more until the next tick, or until something is applied. */
-  #isCrowded = false;
+  #isThrottled = false;
 
   constructor(options: ProposalQueueOptions) {
     this.#options = options;
     this.#tracker = new ProposalTracker({
-      turnedAway: (proposals) => {
-        this.#isTurnedAway = true;
+      noLeader: (proposals) => {
+        this.#isLeaderRejecting = true;
         this.#keep(proposals, 'noLeader');
         this.#setDeadlines();
       },
-      crowded: (proposals) => {
-        this.#isCrowded = true;
+      throttled: (proposals) => {
+        this.#isThrottled = true;
         this.#keep(proposals, 'tooManyRequests');
       },
       lost: (proposals) => {
-        // There is another leader already, so their wait begins anew.
+        // There is another leader already, so their deadlines start again.
         for (const one of proposals) if (one instanceof QueuedProposal) one.deadline = undefined;
         this.#keep(proposals, 'noLeader');
         this.#setDeadlines();
@@ -128,9 +128,9 @@ export class ProposalQueue {
     wake();
   }
 
-  /** Hands a batch of the waiting proposals to the leader, if there is one. The rest follows in the next turn. */
+  /** Hands a batch of the waiting proposals to the leader, if there is one. The rest follows in the next iteration. */
   handOver(): void {
-    if (this.#waiting.length === 0 || this.#isCrowded) return;
+    if (this.#waiting.length === 0 || this.#isThrottled) return;
     if (!this.#hasLeader()) return this.#setDeadlines();
     const { raft, wake } = this.#options;
     const batch = this.#takeBatch().filter((one) => this.#isProposable(one));
@@ -142,10 +142,10 @@ export class ProposalQueue {
 
   /** Must be called every tick. */
   tick(): void {
-    this.#isTurnedAway = false;
+    this.#isLeaderRejecting = false;
     this.#tracker.forget();
-    if (this.#isCrowded) {
-      this.#isCrowded = false;
+    if (this.#isThrottled) {
+      this.#isThrottled = false;
       // Nobody waits for those that have timed out.
       this.#setWaiting(this.#waiting.filter(({ isAwaited }) => isAwaited));
     }
@@ -157,20 +157,20 @@ export class ProposalQueue {
     for (const one of late) one.failed(new RequestError('noLeader'));
   }
 
-  /** Takes the leader's answers to forwarded proposals. */
+  /** Takes the leader's responses to forwarded proposals. */
   answered(outcomes: readonly ForwardOutcome[]): void {
     for (const outcome of outcomes) this.#tracker.forwarded(outcome);
   }
 
   leaderChanged(): void {
-    this.#isTurnedAway = false;
+    this.#isLeaderRejecting = false;
   }
 
   /** The entry of this index and term and all before it are applied, and their proposers have their outcomes. */
   applied(index: number, term: number): void {
     this.#tracker.applied(index, term);
-    if (!this.#isCrowded) return;
-    this.#isCrowded = false;
+    if (!this.#isThrottled) return;
+    this.#isThrottled = false;
     this.#options.wake();
   }
 
@@ -185,7 +185,7 @@ export class ProposalQueue {
    */
   #hasLeader(): boolean {
     const { isLeader, isTransferring, leader } = this.#options.raft;
-    if (this.#isTurnedAway) return false;
+    if (this.#isLeaderRejecting) return false;
     if (isLeader) return !isTransferring;
     return leader !== undefined && this.#options.isConnected(leader);
   }
@@ -215,9 +215,9 @@ export class ProposalQueue {
   }
 
   /** Puts proposals that are in no log back into the queue. Changes of membership fail with `code`. */
-  #keep(refused: readonly (QueuedProposal | ProposedChange)[], code: ErrorCode): void {
+  #keep(rejected: readonly (QueuedProposal | ProposedChange)[], code: ErrorCode): void {
     const kept: QueuedProposal[] = [];
-    for (const one of refused) {
+    for (const one of rejected) {
       if (one instanceof QueuedProposal) kept.push(one);
       else one.failed(new RequestError(code));
     }

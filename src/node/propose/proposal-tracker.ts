@@ -34,7 +34,7 @@ const CODES: Readonly<Record<Rejection, ErrorCode>> = {
 interface Batch<P> {
   /** The term in which a leader may have logged them. */
   term: number;
-  /** The index of the last one; undefined if the leader has not told it. */
+  /** The index of the last one; undefined if the leader has not reported it. */
   last: number | undefined;
   proposals: readonly P[];
 }
@@ -42,9 +42,9 @@ interface Batch<P> {
 /** Receives the proposals that are in no log and never will be, unless they are proposed again. */
 export interface ProposalTrackerOptions<P> {
   /** There was no leader, or it accepts no proposals at the moment. */
-  readonly turnedAway: (proposals: readonly P[]) => void;
+  readonly noLeader: (proposals: readonly P[]) => void;
   /** Too much is uncommitted already. */
-  readonly crowded: (proposals: readonly P[]) => void;
+  readonly throttled: (proposals: readonly P[]) => void;
   /** The leader that accepted them has lost its leadership. */
   readonly lost: (proposals: readonly P[]) => void;
 }
@@ -64,9 +64,9 @@ export class ProposalTracker<P extends Proposed> {
     return this.#batches.length === 0;
   }
 
-  /** Raft's answer, in this term, to proposals that were made together. */
+  /** Raft's result, in this term, to proposals that were made together. */
   proposed(result: ProposeResult, term: number, proposals: readonly P[]): void {
-    if (result.kind === 'refused') return this.#refused(result.reason, proposals);
+    if (result.kind === 'refused') return this.#rejected(result.reason, proposals);
     const batch: Batch<P> = { term, last: undefined, proposals };
     this.#batches.push(batch);
     if (result.kind === 'forwarded') this.#byRequestId.set(result.requestId, batch);
@@ -74,7 +74,7 @@ export class ProposalTracker<P extends Proposed> {
     return undefined;
   }
 
-  /** The leader's answer, or that there will be none. */
+  /** The leader's response, or that there will be none. */
   forwarded({ requestId, answer }: ForwardOutcome): void {
     const batch = this.#byRequestId.get(requestId);
     if (batch === undefined) return;
@@ -85,7 +85,7 @@ export class ProposalTracker<P extends Proposed> {
     } else if (answer.kind === 'refused') {
       const { proposals } = batch;
       batch.proposals = [];
-      this.#refused(answer.reason, proposals);
+      this.#rejected(answer.reason, proposals);
     }
   }
 
@@ -110,17 +110,17 @@ export class ProposalTracker<P extends Proposed> {
   }
 
   /**
-   * Drops proposals that nobody waits for. Must be called now and then: after a lost answer they would be kept for a
+   * Drops proposals that nobody waits for. Must be called now and then: after a lost response they would be kept for a
    * whole term.
    */
   forget(): void {
     this.#batches = this.#batches.filter(({ proposals }) => proposals.some(({ isAwaited }) => isAwaited));
   }
 
-  #refused(reason: Rejection, proposals: readonly P[]): void {
+  #rejected(reason: Rejection, proposals: readonly P[]): void {
     const code = CODES[reason];
-    if (code === 'noLeader') this.#options.turnedAway(proposals);
-    else if (code === 'tooManyRequests') this.#options.crowded(proposals);
+    if (code === 'noLeader') this.#options.noLeader(proposals);
+    else if (code === 'tooManyRequests') this.#options.throttled(proposals);
     else for (const proposal of proposals) proposal.failed(new RequestError(code));
   }
 }

@@ -17,8 +17,8 @@ const OLD_FORMAT = 1;
 const FORMAT_BYTES_MAX = 200;
 
 /**
- * Checks that the directory belongs to `owner` and has a known format. Marks it if it is new; for a restore, until `restored` is called. Rejects
- * with DataDirectoryError.
+ * Checks that the directory belongs to `owner` and has a known format. Marks it if it is new; for a restore, until
+ * `restored` is called. Rejects with DataDirectoryError.
  */
 export async function claimDirectory(
   disk: Disk,

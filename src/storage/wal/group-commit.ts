@@ -20,7 +20,7 @@ export interface WalCall {
   readonly entries: readonly Entry[];
   readonly hardState: HardState | undefined;
   readonly mark: SnapshotMark | undefined;
-  /** The log begins anew behind the mark. */
+  /** Drops all entries: the log restarts after the mark. */
   readonly resets: boolean;
   /** The log's last index after this call. */
   readonly lastIndex: number;
@@ -79,7 +79,7 @@ export class GroupCommit {
     return this.#lastIndex;
   }
 
-  /** Why the log has ended. */
+  /** Why the WAL has failed. */
   get failure(): WalFailedError | undefined {
     return this.#failure;
   }
@@ -125,7 +125,7 @@ export class GroupCommit {
     this.#running = undefined;
   }
 
-  /** Calls behind a failed group would leave a gap, so they fail too. */
+  /** Calls after a failed group would leave a gap, so they fail too. */
   #rejectAll(failed: WalGroup, error: Error): void {
     for (const group of [failed, ...this.#groups.splice(0)]) group.reject(error);
     this.#bytes = 0;

@@ -1,4 +1,4 @@
-/** What the log writes at the beginning and at the end of its files, besides what its callers append. */
+/** Segment headers and seals, and the repair of the WAL's tail at startup. */
 
 import {
   encodeHardState,
@@ -48,7 +48,7 @@ export function encodeHeader(writer: WalRecordWriter, header: SegmentHeader): Wa
 /**
  * Makes sure that the log's end is on disk as it was found, because other members will rely on it. It may exist in the
  * kernel only, and a sync has no effect if an earlier one has failed. So the end is written again, and nothing behind
- * it is synced before. What is cut off is returned to the file system: zeros written over it could be lost in the same
+ * it is synced before. A torn tail is returned to the file system: zeros written over it could be lost in the same
  * way, and it would reappear.
  */
 export async function makeDurable(file: DiskFile, { position, unsynced, cut, fileBytes }: WalContents): Promise<void> {

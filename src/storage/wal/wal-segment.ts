@@ -145,7 +145,7 @@ export class SpareSegments {
   /**
    * Resolves when an attempt has succeeded or has failed for another reason than a full disk. Also resolves at stop().
    */
-  async untilRoom(): Promise<void> {
+  async untilSpace(): Promise<void> {
     if (!this.#isStopped) await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
@@ -189,7 +189,7 @@ export class SpareSegments {
     const spare = this.#spare;
     this.#spare = undefined;
     if (spare === undefined) return;
-    this.#pace.isGivenUp = true;
+    this.#pace.isAbandoned = true;
     const [made] = await Promise.allSettled([spare]);
     if (made.status === 'fulfilled') await made.value.file.close();
   }

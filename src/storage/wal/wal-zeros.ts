@@ -1,5 +1,5 @@
 /**
- * Fills the files of the log with zeros.
+ * Zero-fills new segment files.
  *
  * Filling the next file at full speed would delay the log's own writes by tens of milliseconds. So it goes slowly, in
  * small slices with pauses, unless it is behind the part that the log says is due:
@@ -17,8 +17,8 @@ const SLICE_BYTES = 1024 * 1024;
 const SLOW_SLICE_BYTES = 128 * 1024;
 export const ZEROS_PAUSE_MS = 25;
 /**
- * Zeros are written in pieces of this size. Linux caches a file in pieces as large as the writes that made them, and
- * each later write and sync goes through a whole piece. So large pieces make small appends slow.
+ * Zeros are written in chunks of this size. Linux caches a file in folios as large as the writes that made them, and
+ * each later write and sync goes through a whole folio. So large chunks make small appends slow.
  */
 const ZEROS = new Uint8Array(32 * 1024);
 
@@ -32,7 +32,7 @@ export async function fillWithZeros(file: DiskFile, from: number, to: number, pa
   for (let at = from; at < to; ) {
     const done = (at - from) / (to - from);
     await pace.pause(done);
-    if (pace.isGivenUp) return;
+    if (pace.isAbandoned) return;
     const end = Math.min(at + (pace.isBehind(done) ? SLICE_BYTES : SLOW_SLICE_BYTES), to);
     writeZeros(file, at, end);
     await file.sync();
@@ -45,7 +45,7 @@ export class Pace {
   readonly #clock: Clock | undefined;
   #due: number;
   /** Nobody will use the file, so it stays unfinished. */
-  isGivenUp = false;
+  isAbandoned = false;
   #paused: { readonly done: number; readonly end: () => void } | undefined;
 
   /** Without a clock everything is due at once. */

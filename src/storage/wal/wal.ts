@@ -5,7 +5,7 @@
  * Calls are collected in groups (group-commit.ts). A group is written and synced at once:
  *
  * - A failed write is undone. It fails definitely with WalWriteError, together with the calls behind it, which would
- *   otherwise leave a gap; the log goes on.
+ *   otherwise leave a gap; the WAL stays usable.
  * - After a failed sync nobody knows what is on disk, and Linux may drop the pages and report success the next time. So
  *   a sync is never repeated: the log ends with WalFailedError.
  *
@@ -72,7 +72,7 @@ export interface RecoveredWal {
    * Entries after the snapshot mark. Their data are views of whole files: code that keeps one keeps 64 MiB in memory.
    */
   readonly entries: readonly Entry[];
-  /** A torn write that was cut off the end. */
+  /** A torn write that was truncated. */
   readonly cut: WalCut | undefined;
 }
 
@@ -115,7 +115,7 @@ export class Wal {
   readonly #queue: GroupCommit;
   #releasing: Promise<void> = Promise.resolve();
   #closed = false;
-  #isPatient = true;
+  #waitsForSpace = true;
   #droppedAtClose: SnapshotMark | undefined;
   #bytesWritten = 0;
 
@@ -174,7 +174,7 @@ export class Wal {
   }
 
   /**
-   * Reads the log, cuts off a torn write and prepares to append. Rejects with WalCorruptError, having changed nothing.
+   * Reads the log, truncates a torn write and prepares to append. Rejects with WalCorruptError, having changed nothing.
    */
   static async open(disk: Disk, directory: string, options: WalOptions = {}): Promise<RecoveredWal> {
     const contents = await readWal(disk, directory);
@@ -274,15 +274,15 @@ export class Wal {
 
   /**
    * Lets close() drop all entries up to mark.index, if none follow: the store has them, durably, and no other member
-   * needs them. The next start need not read them then.
+   * needs them. The next start then need not read them.
    */
   dropAtClose(mark: SnapshotMark): void {
     this.#droppedAtClose = mark;
   }
 
-  /** From now on calls fail that would have to wait for room on the disk. To be called before the end. */
+  /** From now on calls fail that would have to wait for disk space. Call it before shutting down. */
   stopWaiting(): void {
-    this.#isPatient = false;
+    this.#waitsForSpace = false;
     this.#spares.stop();
   }
 
@@ -309,7 +309,7 @@ export class Wal {
     try {
       await this.#switch(mark);
     } catch (error) {
-      // There is no room for a new file. The log stays as it is.
+      // There is no space for a new file. The log stays as it is.
       if (error instanceof WalWriteError) return;
       throw error;
     }
@@ -330,7 +330,7 @@ export class Wal {
     }
     // The group's confirmation and the segment's last seal must fit too.
     const bytesMax = group.bytesMax + WAL_SEAL_BYTES_MAX;
-    while (this.#position.offset + bytesMax > this.#room && !this.#isLargest) await this.#switch();
+    while (this.#position.offset + bytesMax > this.#capacity && !this.#isLargest) await this.#switch();
     const { failpoints } = this.#options;
     if (failpoints !== undefined) await this.#reach(failpoints, 'raftBeforeSave');
     const bytes = this.#encode(group);
@@ -338,7 +338,7 @@ export class Wal {
     try {
       this.#write(bytes);
     } catch (cause) {
-      await this.#takeBack(bytes.length);
+      await this.#undoWrite(bytes.length);
       throw new WalWriteError('writing failed', { cause });
     }
     this.#options.onWrite?.((performance.now() - writeBegun) / 1000);
@@ -366,8 +366,8 @@ export class Wal {
   }
 
   /**
-   * Records that the segment is synced up to `offset`, with a seal that the next sync carries. Without it, corruption of
-   * the last group would look like a torn write (wal-end.ts).
+   * Records that the segment is synced up to `offset`, with a seal that the next sync carries. Without it, corruption
+   * of the last group would look like a torn write (wal-end.ts).
    */
   #confirm(offset: number): void {
     const writer = this.#writer;
@@ -394,11 +394,11 @@ export class Wal {
   /** The part of the next file that is due. It is 0 where the making begins, and 1 halfway from there to the end. */
   get #nextDue(): number {
     const begin = this.#fileBytes < this.#segmentBytes ? PREPARE_YOUNG_AT : PREPARE_AT;
-    return (this.#position.offset / this.#room - begin) / ((1 - begin) / 2);
+    return (this.#position.offset / this.#capacity - begin) / ((1 - begin) / 2);
   }
 
-  /** The bytes of the current file that are to be used. One that the log began anew with is small. */
-  get #room(): number {
+  /** The bytes of the current file that are to be used. The first one after a reset is small. */
+  get #capacity(): number {
     return Math.min(this.#fileBytes, this.#segmentBytes);
   }
 
@@ -428,9 +428,9 @@ export class Wal {
 
   /**
    * Removes a partly written group, durably. Otherwise a crash could leave some of it within the next group, and it
-   * would look like damage.
+   * would look like corruption.
    */
-  async #takeBack(bytes: number): Promise<void> {
+  async #undoWrite(bytes: number): Promise<void> {
     const { offset } = this.#position;
     const end = offset + bytes;
     if (end > this.#fileBytes) await this.#file.truncate(this.#fileBytes);
@@ -447,10 +447,10 @@ export class Wal {
       try {
         return await this.#spares.take(isUrgent);
       } catch (cause) {
-        if (!this.#isPatient || !isOutOfSpace(cause)) {
+        if (!this.#waitsForSpace || !isOutOfSpace(cause)) {
           throw new WalWriteError('there can be no new file', { cause });
         }
-        await this.#spares.untilRoom();
+        await this.#spares.untilSpace();
       }
     }
   }
@@ -458,14 +458,14 @@ export class Wal {
   /**
    * Continues in a new file. Its header is synced before it gets its name, and the name before anything else is
    * written. Then the old file records that it has a successor, so that the loss of that one would be noticed. With
-   * `newMark` the log begins anew behind it: the file's header has that mark, and its name has the next index.
+   * `newMark` the log restarts after it: the file's header has that mark, and its name has the next index.
    */
   async #switch(newMark?: SnapshotMark): Promise<void> {
     const mark = newMark ?? this.#mark;
     const lastIndex = newMark?.index ?? this.#lastIndex;
     const name = { sequence: this.#segment.sequence + 1, firstIndex: lastIndex + 1 };
     const path = `${this.#directory}/${segmentFileName(name)}`;
-    // A member that begins anew serves nobody until it has the file.
+    // A member that resets its log serves nobody until it has the file.
     const { file, path: sparePath, bytes } = await this.#takeSpare(newMark !== undefined);
     const writer = this.#writer;
     const header = { ...name, crc: this.#crc, metadata: this.#metadata, hardState: this.#hardState, mark };
