@@ -32,6 +32,7 @@ import { replica } from './work-replica.ts';
 import { secure } from './work-secure.ts';
 import { size } from './work-size.ts';
 import { slowWatcher } from './work-slow-watcher.ts';
+import { snapshots } from './work-snapshots.ts';
 import { startup } from './work-startup.ts';
 
 const RESULTS = join(import.meta.dirname, '../../docs/performance.md');
@@ -60,7 +61,7 @@ const WORKS: readonly Work[] = [
   embedded,
 ];
 /** Only by --only. */
-const WORKS_ON_REQUEST: readonly Work[] = [...kubernetes, ...valueSizes, soak, million, size, replica, consolePages];
+const WORKS_ON_REQUEST: readonly Work[] = [...kubernetes, ...valueSizes, soak, snapshots, million, size, replica, consolePages];
 
 const USAGE = `npm run bench -- [--quick] [--only puts,fanout] [--rounds 1] [--side ours]
                  [--keys 1000000] [--scale 1] [--minutes 20]

@@ -7,7 +7,6 @@
 import { eventLoopPause } from './event-loop-pause.ts';
 import { runLoad } from './load-child.ts';
 import { KINDS, type MillionPlan, type MillionResult } from './million-load.ts';
-import { memoryBytes } from './process-usage.ts';
 import { type Measured, plain } from './sample.ts';
 import type { Work } from './work.ts';
 
@@ -33,7 +32,6 @@ export const million: Work = {
     return stage.withServer(async (server) => {
       const plan = stage.isQuick ? QUICK : FULL;
       const watchers = plan.connections * plan.streamsPerConnection * plan.watchersPerStream;
-      const before = await server.settledMemoryBytes();
       const startedAt = performance.now();
       const cpuBefore = server.cpuMs;
       const measured: Measured[] = [];
@@ -51,15 +49,13 @@ export const million: Work = {
               'us',
               (1000 * (server.cpuMs - cpuBefore)) / watchers,
             );
-            row('memory of the process then, with garbage', 'MB', memoryBytes(server.pid) / 1e6);
             measured.push(...(await eventLoopPause(server, 'a million watchers come')));
             metrics = await server.metrics();
           },
           drained: async () => {
             measured.push(...(await eventLoopPause(server, 'a million watchers, a put a second', metrics)));
             const memory = await server.settledMemoryBytes();
-            row('memory of the process at the end, without garbage', 'MB', memory / 1e6);
-            row('of that for each watcher', 'bytes', (memory - before) / watchers);
+            row('memory at the end, after a garbage collection', 'MB', memory / 1e6);
           },
         },
       );
@@ -73,7 +69,7 @@ function rowsOf(result: MillionResult): Measured[] {
   const row = (measure: string, unit: string, value: number): Measured =>
     plain(`a million watchers: ${measure}`, unit, value);
   return [
-    row('the most memory of the process that was seen', 'MB', serverBytesMost / 1e6),
+    row('peak memory', 'MB', serverBytesMost / 1e6),
     row('events received, none lost, doubled or out of order', '', events),
     ...KINDS.flatMap((kind, i) => {
       const { acknowledgedP50Ms = 0, latencyP50Ms = 0, latencyP99Ms = 0, latencyMostMs = 0 } = kinds[i] ?? {};

@@ -16,7 +16,6 @@ const SECONDS = 3;
 const KINDS: readonly RangeKind[] = [
   { keys: 1, serializable: true, inFlightPerConnection: 100, goal: 10 },
   { keys: 1, serializable: false, inFlightPerConnection: 100, goal: 10 },
-  { keys: KEYS, serializable: true, inFlightPerConnection: 1, goal: 3 },
   { keys: KEYS, serializable: false, inFlightPerConnection: 1, goal: 3 },
 ];
 

@@ -39,7 +39,8 @@ function run(stage: Stage, name: string, target: PutTarget): Promise<PutsMade> {
 function rows(name: string, made: PutsMade, plain?: PutsMade): Measured[] {
   const what = `puts ${name}, 100 connections x 10 in flight`;
   return [
-    more(what, '1/s', made.perSecond),
+    // The page has the rate in plain text already.
+    plain === undefined ? aside(more(what, '1/s', made.perSecond)) : more(what, '1/s', made.perSecond),
     aside(less(`${what}, server's CPU time for each`, 'us', made.usPerPut)),
     ...(plain === undefined
       ? []

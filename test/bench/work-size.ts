@@ -102,7 +102,7 @@ async function use(server: BenchServer, keys: number, of: string): Promise<Measu
   ];
 }
 
-/** Not for etcd: on its leader's core, its learner did not have a million keys after five minutes. */
+/** Not for etcd, whose learner takes too long when it shares its leader's core. */
 async function join(stage: Stage, server: BenchServer, of: string): Promise<Measured[]> {
   if (!server.isNode) return [];
   const before = await server.metrics();

@@ -33,7 +33,7 @@ export function startup(): Work {
         const found = await countOf(server, keys);
         if (found !== keys) throw new Error(`${keys} keys were loaded, ${found} are there after the start`);
         const memoryBytes = await server.settledMemoryBytes();
-        const name = `start with ${keys.toLocaleString('en')} keys`;
+        const name = `start with ${keys.toLocaleString('en')} values of ${VALUE_BYTES} bytes`;
         return [less(name, 's', server.startMs / 1000), less(`${name}, memory then`, 'MB', memoryBytes / 1e6)];
       });
     },

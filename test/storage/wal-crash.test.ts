@@ -223,7 +223,7 @@ test('corruption of a closed log is rejected, or has no effect', async () => {
         const files = (await disk.list('/d')).filter((name) => name.endsWith('.wal'));
         const bytes = disk.bytesOf(`/d/${present(files[below(life.random, files.length)], 'a file')}`);
         const at = below(life.random, bytes.length);
-        // No longer than a seal: of the two seals at the end one is left. More cannot be changes from a tear
+        // No longer than a seal: of the two seals at the end one is left. More looks like a torn write
         // (wal-end.ts).
         const length = 1 + below(life.random, 32);
         for (let byte = at; byte < Math.min(bytes.length, at + length); byte++) {
