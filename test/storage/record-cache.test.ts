@@ -91,15 +91,15 @@ test('the table doubles for unwritten records that do not fit into it', () => {
 
 test('the newest records stay, in more than half of the budget', () => {
   const cache = new RecordCache(4 * MIB);
-  const value = new Uint8Array(1);
-  const entryBytes = 24;
+  const value = new Uint8Array(43);
+  const entryBytes = 64;
   const keptMin = Math.floor((2 * MIB) / entryBytes);
-  for (let main = 1; main < 400_000; main++) {
+  for (let main = 1; main < 150_000; main++) {
     cache.put(main, 0, false, value, main);
     cache.written(main);
     if (main % 5003 !== 0 || main < keptMin) continue;
     expect(cache.get(main - keptMin + 1, 0)).toEqual(value);
-    expect(cache.bytes).toBeLessThanOrEqual(4 * MIB + 4 * 64 * 1024);
+    expect(cache.bytes).toBeLessThanOrEqual(4 * MIB);
   }
   expect(cache.get(1, 0)).toBeUndefined();
 });
