@@ -28,7 +28,7 @@ export { recordKey } from './backend/record-key.ts';
 export * from './backend/record-sink.ts';
 export * from './backend/record-totals.ts';
 export { SNAPSHOTS_OPEN_MAX, type SnapshotContents, StateSnapshot } from './backend/state-snapshot.ts';
-export { claimDirectory, writable } from './datadir/claim-directory.ts';
+export { claimDirectory, upgradeFormat, writable } from './datadir/claim-directory.ts';
 export * from './datadir/data-directory.ts';
 export type { IndexFile } from './datadir/index-file.ts';
 export { type ReplacementSource, replaceStore } from './datadir/replace-store.ts';

@@ -49,10 +49,10 @@ test('10,000 leases on one stream stay alive while puts saturate the node', asyn
       },
     },
   );
-  expect({ alive, ended, acknowledged: kept.answered }).toEqual({
+  expect({ alive, ended, acknowledged: kept.acknowledged }).toEqual({
     alive: LEASES,
     ended: '0',
-    answered: LEASES * (ROUNDS + 1),
+    acknowledged: LEASES * (ROUNDS + 1),
   });
   const put = await puts;
   expect(put?.putsPerSecond).toBeGreaterThan(0);

@@ -40,7 +40,7 @@ test('buckets that are left out, and leases that had to be made, are told with t
   );
   const table = new MemoryTable();
   await writeStore(table, (sink) => imported.writeTo(sink));
-  expect(table.keys().filter((key) => key.startsWith('state/lease/'))).toHaveLength(2);
+  expect(table.keys().filter((key) => key.includes('state/lease/'))).toHaveLength(2);
   expect(imported.notes).toEqual([
     expect.stringMatching(/^created 2 leases .* 3 keys refer to them$/),
     'left out bucket "gadgets" of a later etcd, with 2 rows',

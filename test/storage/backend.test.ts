@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { below, present, SeededPrng } from '../../src/base/index.ts';
 import { encodeChecked, SUMMARY_KEY } from '../../src/storage/backend/record-encoding.ts';
 import { recordKey } from '../../src/storage/backend/record-key.ts';
+import { storedKey } from '../../src/storage/backend/table-layout.ts';
 import {
   BATCH_BYTES_ENOUGH,
   BATCH_INTERVAL_MS,
@@ -66,21 +67,23 @@ test('batches that wait behind a write are written together', async () => {
   await backend.close();
 });
 
-test('records that only pass drive no others out of the memory', async () => {
+test('scans and large values evict nothing from the cache', async () => {
   const table = new MemoryTable();
   const options = { ...UNGATHERED, onFailure, cacheBytes: 256 * 1024 };
   const first = await RecordBackend.open(table, options);
   first.putRecord(2, 0, false, bytes('in use'));
   for (let main = 3; main < 20; main++) first.putRecord(main, 0, false, new Uint8Array(64 * 1024));
+  for (let main = 20; main < 500; main++) first.putRecord(main, 0, false, new Uint8Array(1000));
   first.commit({ index: 1, term: 1 });
   await first.checkpoint();
   const backend = await RecordBackend.open(table, options);
   const inUse = (): string | undefined => text(backend.getRecord(2, 0));
   expect(inUse()).toBe('in use');
   table.tamper(recordKey(2, 0), undefined);
-  for (let main = 3; main < 20; main++) expect(backend.getRecord(main, 0, true)).toHaveLength(64 * 1024);
-  expect(inUse()).toBe('in use');
+  for (let main = 20; main < 500; main++) expect(backend.getRecord(main, 0, true)).toHaveLength(1000);
   for (let main = 3; main < 20; main++) expect(backend.getRecord(main, 0)).toHaveLength(64 * 1024);
+  expect(inUse()).toBe('in use');
+  for (let main = 20; main < 500; main++) expect(backend.getRecord(main, 0)).toHaveLength(1000);
   expect(inUse()).toBeUndefined();
   await first.close();
   await backend.close();
@@ -95,7 +98,7 @@ test('an open batch is written only after it is committed', async () => {
   backend.putRecord(3, 0, false, bytes('b'));
   release();
   for (let turn = 0; turn < 5; turn++) await new Promise<void>((resolve) => setImmediate(resolve));
-  expect(table.keys()).toEqual(['r0000000000000200000000', 'summary']);
+  expect(table.keys()).toEqual([storedKey(SUMMARY_KEY), recordKey(2, 0)]);
   backend.commit({ index: 2, term: 1 });
   await backend.checkpoint();
   expect(table.keys()).toHaveLength(3);
@@ -231,7 +234,7 @@ test('any changed bit of a record or of the summary is found at the start', asyn
       const value = present(table.get(key), key);
       value[at] = (value[at] ?? 0) ^ (1 << (at % 8));
       table.tamper(key, value);
-      if (key.startsWith('state/')) {
+      if (key.startsWith(storedKey('state/'))) {
         const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: () => undefined });
         expect(() => backend.getState('alarms')).toThrow(BackendCorruptError);
       } else await expect(scanOf(table), `${key} at ${at}`).rejects.toThrow(BackendCorruptError);
@@ -290,14 +293,40 @@ test('a corrupt record that is read later ends the backend', async () => {
   expect(() => backend.commit({ index: 9, term: 1 })).toThrow(BackendCorruptError);
 });
 
+test('any changed bit of a record that carries the summary is found at the start', async () => {
+  const appended = async (): Promise<MemoryTable> => {
+    const table = new MemoryTable();
+    const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+    for (const main of [2, 3]) {
+      backend.putRecord(main, 0, false, bytes('value'));
+      backend.putStoreMark({ currentRevision: main, compactRevision: -1, finishedCompactRevision: -1 });
+      backend.commit({ index: main, term: 1 });
+      await backend.checkpoint();
+    }
+    await backend.close();
+    return table;
+  };
+  const key = recordKey(3, 0);
+  const stored = present((await appended()).get(key), key);
+  expect(stored.length).toBeGreaterThan(80);
+  for (let bit = 0; bit < 8 * stored.length; bit++) {
+    const table = await appended();
+    table.tamper(
+      key,
+      stored.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit % 8)) : byte)),
+    );
+    await expect(scanOf(table), `bit ${bit}`).rejects.toThrow(BackendCorruptError);
+  }
+});
+
 test('a store without a summary, and one of another format, are rejected', async () => {
   const bare = await filled();
-  bare.tamper('summary', undefined);
+  bare.tamper(storedKey(SUMMARY_KEY), undefined);
   await expect(RecordBackend.open(bare, { ...UNGATHERED, onFailure })).rejects.toThrow(BackendCorruptError);
 
   const other = await filled();
   const numbers = new Uint8Array(new Float64Array([2, 0, 0]).buffer);
-  other.tamper('summary', encodeChecked('summary', numbers));
+  other.tamper(storedKey(SUMMARY_KEY), encodeChecked('summary', numbers));
   await expect(RecordBackend.open(other, { ...UNGATHERED, onFailure })).rejects.toThrow(DataDirectoryError);
 });
 
@@ -442,7 +471,7 @@ test('a store that has lost a batch while the disk was full ends the backend', a
   backend.putRecord(2, 0, false, bytes('a'));
   backend.commit({ index: 1, term: 1 });
   await backend.checkpoint();
-  const before = table.get(SUMMARY_KEY);
+  const before = table.get(storedKey(SUMMARY_KEY));
   backend.putRecord(3, 0, false, bytes('b'));
   backend.commit({ index: 2, term: 1 });
   await backend.checkpoint();
@@ -450,7 +479,7 @@ test('a store that has lost a batch while the disk was full ends the backend', a
   backend.putRecord(4, 0, false, bytes('c'));
   backend.commit({ index: 3, term: 1 });
   await expect(backend.checkpoint()).rejects.toThrow('no space left');
-  table.tamper(SUMMARY_KEY, before);
+  table.tamper(storedKey(SUMMARY_KEY), before);
   table.failWrites(undefined);
   clock.advance(DISK_FULL_RETRY_MS);
   await turn();

@@ -1,4 +1,4 @@
-import { chmod, mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { present, SeededPrng } from '../../src/base/index.ts';
@@ -15,6 +15,7 @@ import { bytes } from '../suites/backend.suite.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
 import { SmallFileSystem } from '../support/small-file-system.ts';
+import { hasMounts } from '../support/tools.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
 import { entries, entry, indexesOf, METADATA } from '../support/wal-entry.ts';
@@ -72,9 +73,8 @@ test('a restore that was killed leaves no directory in which a member would begi
   await close(await openDataDirectory({ ...options, disk: other.kill() }));
 });
 
-test('on a full disk it is opened if what a killed process has left gives room', async () => {
+test.skipIf(!hasMounts())('on a full disk it is opened if removing the leftovers of a killed process frees space', async () => {
   const files = await SmallFileSystem.mount(64 * MiB);
-  if (files === undefined) return;
   try {
     const path = `${files.path}/data`;
     await used(path);
@@ -161,6 +161,19 @@ test("other programs' files are not touched", async () => {
     await used(path);
     await writeFile(`${path}/member/FORMAT`, 'watchraft 3\n');
     await expect(open(path)).rejects.toThrow('another version');
+  });
+});
+
+test('a directory of format 1 is marked as format 2, but not while another process uses it', async () => {
+  await withTemporaryDirectory(async (path) => {
+    const format = `${path}/member/FORMAT`;
+    const running = await open(path);
+    await writeFile(format, 'watchraft 1\n');
+    await expect(open(path)).rejects.toThrow('in use');
+    expect(await readFile(format, 'utf8')).toBe('watchraft 1\n');
+    await close(running);
+    await close(await open(path));
+    expect(await readFile(format, 'utf8')).toBe('watchraft 2\n');
   });
 });
 

@@ -89,7 +89,7 @@ test("corruption on the sender's disk fails the snapshot", async () => {
     const sender = await openSmall({ disk: new MemoryDisk(), tables, path: '/sender' }, () => undefined);
     fill(sender.backend, 2, 5, 4);
     await sender.backend.checkpoint();
-    present(tables.at('/sender/member/db'), 'the table').tamper(key, value);
+    present(tables.at('/sender/member/db'), 'the table').tamper(storedKey(key), value);
     const send = async () => directory.stage(fromPeerSnapshot(encodePeerSnapshot(await sender.backend.snapshot())));
     await expect(send(), key).rejects.toThrow(
       value === undefined ? 'it should hold 4 records, but there are 3' : `"${key}" is not as it was written`,

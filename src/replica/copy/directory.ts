@@ -1,7 +1,7 @@
 /**
  * What a replica keeps on disk: its copy of the upstream's history.
  *
- *     <data-dir>/replica/FORMAT    "watchraft replica 1"
+ *     <data-dir>/replica/FORMAT    "watchraft replica 2"
  *     <data-dir>/replica/db-<n>    a copy (LevelDB)
  *
  * A new copy is made beside the one in use. The record that names its origin is written last, so a copy without it is
@@ -19,11 +19,13 @@ import {
   type DurableBackend,
   RecordBackend,
   type Tables,
+  upgradeFormat,
   writable,
 } from '../../storage/index.ts';
 import { CopiedKeys } from './copied-keys.ts';
 
-const FORMAT = 'watchraft replica';
+/** The name in FORMAT. */
+const OWNER = 'watchraft replica';
 const ORIGIN_STATE = 'origin';
 
 /** Which cluster and keys a copy was made of. */
@@ -70,7 +72,7 @@ export class ReplicaDirectory {
         throw new DataDirectoryError(path, 'it belongs to a member, not to a replica. Give --data-dir another one');
       }
       await disk.makeDirectory(directory.#path);
-      await claimDirectory(disk, directory.#path, FORMAT);
+      await claimDirectory(disk, directory.#path, OWNER);
     });
     return directory;
   }
@@ -145,9 +147,10 @@ export class ReplicaDirectory {
   }
 
   async #open(name: string): Promise<DurableBackend> {
-    const { tables, backend } = this.#options;
+    const { disk, tables, backend } = this.#options;
     const table = await tables.open(`${this.#path}/${name}`);
     try {
+      await upgradeFormat(disk, this.#path, OWNER);
       const onFailure = (error: Error): void => {
         if (this.#used === name) backend.onFailure(error);
       };

@@ -2,30 +2,25 @@
  * A batch that can still be written after the database was closed and reopened. It keeps its rows, and puts them into a
  * batch of the new database.
  *
- * LevelDB's own batch gets the rows some dozens at a time. A single write then does not wait for code that has left the
- * processor's caches.
+ * LevelDB's own batch gets the rows in chunks, which keeps that work off the path of a single write.
  */
 
 import type { Bytes } from '../../base/index.ts';
 import type { Level } from './level.ts';
 import type { TableBatch } from './ordered-table.ts';
 
-/** A piece of a batch ends at so many rows, or bytes. */
-const PIECE_ROWS = 128;
+/** A chunk of a batch ends at so many rows, or bytes. */
+const CHUNK_ROWS = 128;
 const CHUNK_BYTES = 128 * 1024;
-/** Pieces put into a new batch in one turn of the event loop. */
-const PIECES_A_TURN = 16;
+/** Chunks put into a new batch in one event-loop iteration. */
+const CHUNKS_PER_TICK = 16;
 
-/** `_put` and `_del` are what classic-level implements: put and del without options, hooks and encodings. */
-type LevelsBatch = ReturnType<Level['batch']> & {
-  _put(key: string, value: Bytes): void;
-  _del(key: string): void;
-};
+type LevelsBatch = ReturnType<Level['batch']>;
 
 export interface LevelBatchOptions {
   /** The database to write to; undefined while there is none. */
   readonly level: () => Level | undefined;
-  readonly write: (batch: { readonly bytes: number; write(): Promise<void> }) => Promise<void>;
+  readonly write: (batch: { readonly bytes: number; readonly greatestKey: string; write(): Promise<void> }) => Promise<void>;
 }
 
 /**
@@ -40,7 +35,7 @@ class Rows {
   bytes = 0;
 
   get isFull(): boolean {
-    return this.#keys.length === PIECE_ROWS || this.bytes >= CHUNK_BYTES;
+    return this.#keys.length === CHUNK_ROWS || this.bytes >= CHUNK_BYTES;
   }
 
   add(key: string, buffer: ArrayBufferLike | undefined, offset: number, length: number): void {
@@ -51,19 +46,12 @@ class Rows {
     this.bytes += key.length + length;
   }
 
-  /** The first row takes the public way, which checks that the batch is open, and notes that it is not empty. */
   putInto(batch: LevelsBatch): void {
     for (let at = 0; at < this.#keys.length; at++) {
       const key = this.#keys[at] as string;
       const buffer = this.#buffers[at];
-      if (buffer === undefined) {
-        if (at === 0) batch.del(key);
-        else batch._del(key);
-      } else {
-        const value = new Uint8Array(buffer, this.#offsets[at], this.#lengths[at]);
-        if (at === 0) batch.put(key, value);
-        else batch._put(key, value);
-      }
+      if (buffer === undefined) batch.del(key);
+      else batch.put(key, new Uint8Array(buffer, this.#offsets[at], this.#lengths[at]));
     }
   }
 }
@@ -73,46 +61,49 @@ export class LevelBatch implements TableBatch {
   /** LevelDB's own batch, and the database it belongs to. */
   #batch: LevelsBatch | undefined;
   readonly #level: Level | undefined;
-  /** The pieces that LevelDB's batch has got, their size, and the piece that takes the next row. */
-  readonly #pieces: Rows[] = [];
+  /** The chunks that LevelDB's batch has got, their size, and the chunk that takes the next row. */
+  readonly #chunks: Rows[] = [];
   #bytes = 0;
   #open = new Rows();
+  #greatestKey = '';
 
   constructor(options: LevelBatchOptions) {
     this.#options = options;
     this.#level = options.level();
-    this.#batch = this.#level?.batch() as LevelsBatch | undefined;
+    this.#batch = this.#level?.batch();
   }
 
   put(key: string, value: Bytes): void {
+    if (key > this.#greatestKey) this.#greatestKey = key;
     this.#open.add(key, value.buffer, value.byteOffset, value.length);
-    if (this.#open.isFull) this.#closePiece();
+    if (this.#open.isFull) this.#closeChunk();
   }
 
   delete(key: string): void {
     this.#open.add(key, undefined, 0, 0);
-    if (this.#open.isFull) this.#closePiece();
+    if (this.#open.isFull) this.#closeChunk();
   }
 
   write(): Promise<void> {
-    return this.#options.write({ bytes: this.#bytes + this.#open.bytes, write: () => this.#write() });
+    const bytes = this.#bytes + this.#open.bytes;
+    return this.#options.write({ bytes, greatestKey: this.#greatestKey, write: () => this.#write() });
   }
 
   async #write(): Promise<void> {
-    if (this.#open.bytes > 0) this.#closePiece();
+    if (this.#open.bytes > 0) this.#closeChunk();
     const batch = this.#usable ?? (await this.#rebuilt());
     // LevelDB takes a batch only once, even if it fails.
     this.#batch = undefined;
     await batch.write();
   }
 
-  #closePiece(): void {
-    const piece = this.#open;
+  #closeChunk(): void {
+    const chunk = this.#open;
     this.#open = new Rows();
-    this.#pieces.push(piece);
-    this.#bytes += piece.bytes;
+    this.#chunks.push(chunk);
+    this.#bytes += chunk.bytes;
     const batch = this.#usable;
-    if (batch !== undefined) piece.putInto(batch);
+    if (batch !== undefined) chunk.putInto(batch);
   }
 
   get #usable(): LevelsBatch | undefined {
@@ -122,10 +113,10 @@ export class LevelBatch implements TableBatch {
   async #rebuilt(): Promise<LevelsBatch> {
     const level = this.#options.level();
     if (level === undefined) throw new Error('there is no database to write to');
-    const batch = level.batch() as LevelsBatch;
-    for (const [at, piece] of this.#pieces.entries()) {
-      if (at > 0 && at % PIECES_A_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
-      piece.putInto(batch);
+    const batch = level.batch();
+    for (const [at, chunk] of this.#chunks.entries()) {
+      if (at > 0 && at % CHUNKS_PER_TICK === 0) await new Promise((resolve) => setImmediate(resolve));
+      chunk.putInto(batch);
     }
     return batch;
   }

@@ -52,6 +52,8 @@ const BEFORE_ALL_KEYS = '';
 const AFTER_ALL_KEYS = '\u007f';
 /** Appended to a key, it makes the next key, which nobody uses. */
 const MARK = '!';
+/** With the encodings spelled out, abstract-level does not copy the options. */
+const UNCACHED = { fillCache: false, keyEncoding: 'utf8', valueEncoding: 'view' } as const;
 const AFTER_ALL_MARKS: string = AFTER_ALL_KEYS + AFTER_ALL_KEYS;
 
 /**
@@ -75,6 +77,8 @@ export class LevelDatabase implements OrderedTable {
   #measuredAt = 0;
   #writtenBytes = 0;
   #isMeasuring = false;
+  /** The greatest key that was put since the database was opened. */
+  #greatestKey = BEFORE_ALL_KEYS;
 
   private constructor(path: string, level: Level, sizeBytes: number) {
     this.path = path;
@@ -113,10 +117,10 @@ export class LevelDatabase implements OrderedTable {
     return new LevelDatabase(path, level, await levelBytes(path, level));
   }
 
-  get(key: string): Bytes | undefined {
+  get(key: string, isPassing = false): Bytes | undefined {
     try {
       // It takes no LevelDB snapshot, so it needs no lock.
-      return this.#level.getSync(key);
+      return isPassing ? this.#level.getSync(key, UNCACHED) : this.#level.getSync(key);
     } catch (error) {
       throw readError(this.path, error);
     }
@@ -126,7 +130,10 @@ export class LevelDatabase implements OrderedTable {
     return new LevelBatch({
       level: () => (this.#failure === undefined ? this.#level : undefined),
       write: async (batch) => {
-        await this.#write(() => batch.write());
+        await this.#write(() => {
+          if (batch.greatestKey > this.#greatestKey) this.#greatestKey = batch.greatestKey;
+          return batch.write();
+        });
         this.#wrote(batch.bytes);
       },
     });
@@ -163,8 +170,8 @@ export class LevelDatabase implements OrderedTable {
     // There is no key in this range, so LevelDB only writes out what is in memory.
     await this.#level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS);
     // compactRange reports no errors. The next write does: LevelDB rejects all writes after a failure in the
-    // background.
-    await this.#write(() => this.#level.del(AFTER_ALL_KEYS, { sync: true }));
+    // background. A key right after the newest record does not make the next file overlap others (table-layout.ts).
+    await this.#write(() => this.#level.del(`${this.#greatestKey}${MARK}`, { sync: true }));
     await this.#measure();
   }
 

@@ -15,6 +15,7 @@ import { once } from 'node:events';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { type Level, levelAt, readChunk } from './level.ts';
 import { type Row, type RowScanner, scanInChunks, type TableShare } from './ordered-table.ts';
+import { laidOutScanner } from './table-layout.ts';
 import type { TableLock } from './table-lock.ts';
 
 /** The main thread's end. `location` gives the path of the open database, or null. */
@@ -57,5 +58,5 @@ export function sharedScanner(path: string, port: MessagePort): RowScanner {
       port.postMessage('unlock', []);
     }
   };
-  return { path, scan: (from, to) => scanInChunks(from, (next) => read(next, to)) };
+  return laidOutScanner({ path, scan: (from, to) => scanInChunks(from, (next) => read(next, to)) });
 }

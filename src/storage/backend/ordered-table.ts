@@ -44,8 +44,11 @@ export interface TableShare {
 }
 
 export interface OrderedTable extends RowScanner {
-  /** The value after the last written batch. The bytes are the caller's. Throws BackendCorruptError. */
-  get(key: string): Bytes | undefined;
+  /**
+   * The value after the last written batch. The bytes are the caller's. `isPassing`: the read is part of a scan, and
+   * should not evict others from a cache. Throws BackendCorruptError.
+   */
+  get(key: string, isPassing?: boolean): Bytes | undefined;
   batch(): TableBatch;
   /** Resolves when the batches that are being written have ended. */
   view(): Promise<TableView>;

@@ -31,6 +31,7 @@ import {
   itemKeys,
   noteKey,
   RECORD_HEAD_BYTES,
+  keyValueOf,
   type Summary,
   stateKey,
 } from './record-encoding.ts';
@@ -38,11 +39,17 @@ import { recordHash } from './record-hash.ts';
 import { recordKey } from './record-key.ts';
 import { RecordTotals } from './record-totals.ts';
 import { copyStates, SNAPSHOTS_OPEN_MAX, StateSnapshot } from './state-snapshot.ts';
+import { openLayout } from './table-layout.ts';
 import { readSummary } from './table-summary.ts';
 import { deleteUnfinishedRevision } from './unfinished-revision.ts';
 
 /** How much of the store is compacted in one step when it is defragmented. */
 const DEFRAGMENTED_BYTES = 64 * 1024 * 1024;
+/**
+ * A larger value from the table is returned as it is. A copy in the cache would cost as much as reading it again from
+ * LevelDB's block cache, and would evict many small records.
+ */
+const COPIED_BYTES_MAX = 2048;
 /** The summary, which is in use even if no record is. */
 const SUMMARY_BYTES = 80;
 /** How often a snapshot checks whether the last deletions of a compaction have been committed. */
@@ -99,10 +106,11 @@ export class RecordBackend implements DurableBackend {
   }
 
   /**
-   * Opens the backend on a table, which it then owns. Throws BackendCorruptError if its summary is corrupt,
+   * Opens the backend on a table, which it then owns. Migrates a table of format 1: see upgradeFormat. Throws BackendCorruptError if its summary is corrupt,
    * DataDirectoryError if it is of another format.
    */
-  static async open(table: OrderedTable, options: BackendOptions): Promise<RecordBackend> {
+  static async open(stored: OrderedTable, options: BackendOptions): Promise<RecordBackend> {
+    const table = await openLayout(stored);
     const summary = await readSummary(table);
     await deleteUnfinishedRevision(table, summary.mark);
     return new RecordBackend(table, options, summary);
@@ -120,13 +128,14 @@ export class RecordBackend implements DurableBackend {
     const cached = this.#cache.get(main, sub);
     if (cached === 'deleted') return undefined;
     if (cached !== undefined) return cached;
-    const value = this.#table.get(recordKey(main, sub));
+    const value = this.#table.get(recordKey(main, sub), isPassing);
     if (value === undefined) return undefined;
     if (!isRecordValue(recordHash(main, sub), value)) {
       throw this.#writer.fail(
         new BackendCorruptError(this.#table.path, `record (${main}, ${sub}) is not as it was written`),
       );
     }
+    if (value.length > COPIED_BYTES_MAX) return keyValueOf(value);
     return isPassing ? this.#passing.copy(value, RECORD_HEAD_BYTES) : this.#cache.putRead(main, sub, value);
   }
 

@@ -1,5 +1,5 @@
 /**
- * The form of the backend's state in its table.
+ * The rows of the backend's state. table-layout.ts decides where they are stored.
  *
  *     key                              value
  *     r 0000000000002a 00000000        flag, CRC, mvccpb.KeyValue      record (42, 0): main and sub in hexadecimal
@@ -76,7 +76,7 @@ export function writeRecordValue(
   copyBytes(bytes, from, to, target, at + RECORD_HEAD_BYTES);
 }
 
-/** Whether the value between `from` and `to` is undamaged and belongs to the record whose key has `hash`. */
+/** Whether the value between `from` and `to` is intact and belongs to the record whose key has `hash`. */
 export function isRecordValue(hash: number, bytes: Bytes, from = 0, to: number = bytes.length): boolean {
   if (to - from < RECORD_HEAD_BYTES) return false;
   const flag = bytes[from] as number;
@@ -94,10 +94,13 @@ export function decodeRecord(key: string, value: Bytes): ScannedRecord | undefin
   const main = mainOfKey(key);
   const sub = subOfKey(key);
   if (main < 0 || sub < 0 || !isRecordValue(recordHash(main, sub), value)) return undefined;
-  // Not value.subarray(): LevelDB returns Buffers, and a Buffer's slice() does not copy.
-  const { buffer, byteOffset, length } = value;
-  const keyValue = new Uint8Array(buffer, byteOffset + RECORD_HEAD_BYTES, length - RECORD_HEAD_BYTES);
-  return { main, sub, tombstone: isTombstone(value, 0), keyValue };
+  return { main, sub, tombstone: isTombstone(value, 0), keyValue: keyValueOf(value) };
+}
+
+/** The KeyValue in a record's value, as a view. */
+export function keyValueOf({ buffer, byteOffset, length }: Bytes): Bytes {
+  // Not subarray(): LevelDB returns Buffers, and a Buffer's slice() does not copy.
+  return new Uint8Array(buffer, byteOffset + RECORD_HEAD_BYTES, length - RECORD_HEAD_BYTES);
 }
 
 const CRC_BYTES = 4;

@@ -21,6 +21,7 @@ import {
 import { recordHash } from './record-hash.ts';
 import { recordKey } from './record-key.ts';
 import { RecordTotals } from './record-totals.ts';
+import { openLayout } from './table-layout.ts';
 
 /** A batch is written at this size, while the next one is filled. */
 const BATCH_BYTES = 1024 * 1024;
@@ -47,7 +48,7 @@ export type FillStore = (sink: RecordSink) => Promise<FilledStore>;
 
 /** Fills an empty table. The caller flushes it. Rejects with the error of `fill` or of the table. */
 export async function writeStore(table: OrderedTable, fill: FillStore): Promise<void> {
-  const sink = new TableSink(table);
+  const sink = new TableSink(await openLayout(table));
   await sink.finish(await fill(sink));
 }
 

@@ -95,7 +95,6 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   const store = await StoreDirectory.find({ disk, tables: options.tables, member, backend: options.backend });
   const backend = await writable(store.path, () => openStore(options, walPath, store));
   try {
-    await writable(path, () => upgradeFormat(disk, member, MEMBER_OWNER));
     if (options.walPath !== undefined) await writable(walPath, () => claimWal(disk, walPath, path));
     const log = await openLog(options, walPath, store, backend);
     // After the comparison: if log and store do not fit, the other directories may be what is needed.
@@ -123,18 +122,19 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
  * the member could never start again.
  */
 async function openStore(
-  { disk, walPath: separate }: DataDirectoryOptions,
+  { disk, path, walPath: separate }: DataDirectoryOptions,
   walPath: string,
   store: StoreDirectory,
 ): Promise<DurableBackend> {
+  const upgrade = (): Promise<void> => upgradeFormat(disk, `${path}/member`, MEMBER_OWNER);
   try {
-    return await store.open();
+    return await store.open(upgrade);
   } catch (error) {
     if (!isOutOfSpace(error)) throw error;
     // Nobody else uses the directory, because LevelDB had the lock.
     if (separate === undefined) await removeSpares(disk, walPath);
     await store.removeOthers();
-    return await store.open();
+    return await store.open(upgrade);
   }
 }
 

@@ -117,13 +117,16 @@ export class StoreDirectory {
   }
 
   /**
-   * Opens the store in use, or creates it. Rejects with DataDirectoryError or BackendCorruptError, and leaves nothing
+   * Opens the store in use, or creates it. Calls `locked` before it changes anything. Rejects with DataDirectoryError or BackendCorruptError, and leaves nothing
    * open then.
    */
-  async open(): Promise<DurableBackend> {
+  async open(locked: () => Promise<void>): Promise<DurableBackend> {
     const { disk, tables } = this.#options;
     await disk.makeDirectory(this.path);
-    return closedIfBad(await tables.open(this.path), (table) => this.#opened(table, this.#name));
+    return closedIfBad(await tables.open(this.path), async (table) => {
+      await locked();
+      return await this.#opened(table, this.#name);
+    });
   }
 
   /**
