@@ -28,7 +28,12 @@ export class BenchCluster implements AsyncDisposable {
   ): Promise<BenchCluster> {
     const initialCluster = locations.map(({ clientPort }, i) => `${nameOf(i)}=${peerUrlOf(clientPort)}`).join();
     const starts = locations.map((location, i) =>
-      BenchServer.start({ ...options, ...location, membership: { name: nameOf(i), initialCluster }, isReady: hasLeader }),
+      BenchServer.start({
+        ...options,
+        ...location,
+        membership: { name: nameOf(i), initialCluster },
+        isReady: hasLeader,
+      }),
     );
     const started = await Promise.allSettled(starts);
     const members = started.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));

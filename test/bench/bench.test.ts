@@ -235,7 +235,11 @@ test('the table has medians, spreads and ratios of medians that are above 1 when
       '| --- | ---: | ---: | ---: |',
       '| puts | 2,000/s (1,000 – 3,000) | 1,000/s | 2 |',
     ],
-    ['|  | watchraft | etcd | times better |', '| --- | ---: | ---: | ---: |', '| latency | 4 ms | 2 ms (1 – 3) | 0.5 |'],
+    [
+      '|  | watchraft | etcd | times better |',
+      '| --- | ---: | ---: | ---: |',
+      '| latency | 4 ms | 2 ms (1 – 3) | 0.5 |',
+    ],
     ['|  | watchraft |', '| --- | ---: |', '| stop | 1 s |'],
   ].map((lines) => `${lines.join('\n')}\n`);
   expect(pageOf(rows)).toBe(`### Puts\n\n${puts}\n### Latencies\n\n${latencies}\n### Ours\n\n${ours}`);

@@ -237,6 +237,8 @@ function reasonOf(error: unknown): string {
 function pinLoad(servers: number): number {
   const cores = cpus().length;
   const reserved = Math.min(servers, cores - 1);
-  const { status } = spawnSync('taskset', ['-acp', `${reserved}-${cores - 1}`, String(process.pid)], { stdio: 'ignore' });
+  const { status } = spawnSync('taskset', ['-acp', `${reserved}-${cores - 1}`, String(process.pid)], {
+    stdio: 'ignore',
+  });
   return status === 0 ? reserved : 0;
 }

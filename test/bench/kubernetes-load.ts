@@ -158,7 +158,8 @@ export class KubernetesLoad implements Disposable {
     const events = new EventCount();
     const servers = await Promise.all(Array.from({ length: API_SERVERS }, (_, at) => Client.open(this.#portOf(at))));
     try {
-      for (const server of servers) for (const prefix of [PODS, LEASES]) server.watch(prefix, this.revision + 1, events);
+      for (const server of servers)
+        for (const prefix of [PODS, LEASES]) server.watch(prefix, this.revision + 1, events);
       const latencies = new LatencyHistogram();
       const begun = performance.now();
       let next = 0;

@@ -17,13 +17,13 @@ import { hasH2Load } from './load-h2load.ts';
 import { describeMachine, loadAverage } from './machine.ts';
 import { pageOf, rowsOf, tableOf, timesOf, withTable } from './report.ts';
 import type { Work } from './work.ts';
-import { lightLoad } from './work-light-load.ts';
 import { cluster } from './work-cluster.ts';
 import { consolePages } from './work-console.ts';
 import { embedded } from './work-embedded.ts';
-import { latency, fanout } from './work-fanout.ts';
+import { fanout, latency } from './work-fanout.ts';
 import { kubernetes, soak, valueSizes } from './work-kubernetes.ts';
 import { leaseEnds, leases } from './work-leases.ts';
+import { lightLoad } from './work-light-load.ts';
 import { memory } from './work-memory.ts';
 import { million } from './work-million.ts';
 import { puts } from './work-puts.ts';
@@ -61,7 +61,16 @@ const WORKS: readonly Work[] = [
   embedded,
 ];
 /** Only by --only. */
-const WORKS_ON_REQUEST: readonly Work[] = [...kubernetes, ...valueSizes, soak, snapshots, million, size, replica, consolePages];
+const WORKS_ON_REQUEST: readonly Work[] = [
+  ...kubernetes,
+  ...valueSizes,
+  soak,
+  snapshots,
+  million,
+  size,
+  replica,
+  consolePages,
+];
 
 const USAGE = `npm run bench -- [--quick] [--only puts,fanout] [--rounds 1] [--side ours]
                  [--keys 1000000] [--scale 1] [--minutes 20]

@@ -14,11 +14,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { etcdserverpb } from '../../src/gen/etcd.js';
 import { grpcMessage, requestHeaders } from './http2-frame.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
-import { memoryBytes, cpuMs } from './process-usage.ts';
+import { cpuMs, memoryBytes } from './process-usage.ts';
 import { PUT_PATH } from './raw-call.ts';
 import { RawConnection, type Sink } from './raw-client.ts';
-import { WatchResponse } from './watch-response.ts';
 import { createMessage, openWatchStream } from './watch-load.ts';
+import { WatchResponse } from './watch-response.ts';
 
 /** In the order in which they are put, and in that of the keys. */
 export const KINDS = ['all', 'some', 'none'] as const;

@@ -11,7 +11,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { memoryBytes, cpuMs } from './process-usage.ts';
+import { cpuMs, memoryBytes } from './process-usage.ts';
 import { revisionOf } from './raw-call.ts';
 import { RawConnection } from './raw-client.ts';
 

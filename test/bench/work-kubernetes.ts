@@ -33,7 +33,8 @@ class Usage implements Disposable {
   constructor(servers: readonly BenchServer[]) {
     this.#servers = servers;
     this.#timer = setInterval(() => {
-      for (const { isRunning, pid } of servers) if (isRunning) this.peakBytes = Math.max(this.peakBytes, memoryBytes(pid));
+      for (const { isRunning, pid } of servers)
+        if (isRunning) this.peakBytes = Math.max(this.peakBytes, memoryBytes(pid));
     }, MEMORY_SAMPLE_MS);
   }
 
@@ -46,7 +47,11 @@ class Usage implements Disposable {
       await sleep(IDLE_MS);
       if (this.#cpuMs - cpuMs <= IDLE_CPU_MS) break;
     }
-    return { seconds, cpuUs: (this.#cpuMs - before.cpuMs) * 1000, writtenBytes: this.#writtenBytes - before.writtenBytes };
+    return {
+      seconds,
+      cpuUs: (this.#cpuMs - before.cpuMs) * 1000,
+      writtenBytes: this.#writtenBytes - before.writtenBytes,
+    };
   }
 
   get #cpuMs(): number {

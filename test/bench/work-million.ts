@@ -44,11 +44,7 @@ export const million: Work = {
         {
           open: async () => {
             row('until all are there', 's', (performance.now() - startedAt) / 1000);
-            row(
-              "server's CPU time for each to be there",
-              'us',
-              (1000 * (server.cpuMs - cpuBefore)) / watchers,
-            );
+            row("server's CPU time for each to be there", 'us', (1000 * (server.cpuMs - cpuBefore)) / watchers);
             measured.push(...(await eventLoopPause(server, 'a million watchers come')));
             metrics = await server.metrics();
           },

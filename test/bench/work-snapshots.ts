@@ -48,7 +48,9 @@ async function measure(server: BenchServer, store: string): Promise<Measured[]> 
   try {
     return [
       await timed('HashKV', () => hashOf(server.port, 0)),
-      await timed('snapshot save', () => run(['etcdctl', `--endpoints=127.0.0.1:${server.port}`, 'snapshot', 'save', file])),
+      await timed('snapshot save', () =>
+        run(['etcdctl', `--endpoints=127.0.0.1:${server.port}`, 'snapshot', 'save', file]),
+      ),
       await timed('snapshot restore', () => run([...restorer, 'snapshot', 'restore', file, `--data-dir=${restored}`])),
     ];
   } finally {

@@ -13,9 +13,9 @@ import {
   readWalRecord,
   sealAt,
   taggedSeals,
-  walSegmentTag,
   WalRecordWriter,
   walEntryBytesMax,
+  walSegmentTag,
   writeEntryHead,
 } from '../../src/codec/index.ts';
 import { raftpb, walpb } from '../../src/gen/etcd.js';

@@ -15,8 +15,8 @@ import { bytes } from '../suites/backend.suite.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
 import { SmallFileSystem } from '../support/small-file-system.ts';
-import { hasMounts } from '../support/tools.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
+import { hasMounts } from '../support/tools.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
 import { entries, entry, indexesOf, METADATA } from '../support/wal-entry.ts';
 
@@ -73,26 +73,29 @@ test('a restore that was killed leaves no directory in which a member would begi
   await close(await openDataDirectory({ ...options, disk: other.kill() }));
 });
 
-test.skipIf(!hasMounts())('on a full disk it is opened if removing the leftovers of a killed process frees space', async () => {
-  const files = await SmallFileSystem.mount(64 * MiB);
-  try {
-    const path = `${files.path}/data`;
-    await used(path);
-    for (const left of ['db/reading/000005.log', 'db-1/000005.ldb', 'wal/spare-0.tmp']) {
-      const file = `${path}/member/${left}`;
-      await mkdir(dirname(file), { recursive: true });
-      await writeFile(file, Buffer.alloc(MiB));
-      await files.leaveFree(0);
-      const data = await open(path);
-      expect(data.backend.applied.index).toBe(4);
-      await close(data);
-      await expect(stat(file)).rejects.toThrow('ENOENT');
-      await files.free();
+test.skipIf(!hasMounts())(
+  'on a full disk it is opened if removing the leftovers of a killed process frees space',
+  async () => {
+    const files = await SmallFileSystem.mount(64 * MiB);
+    try {
+      const path = `${files.path}/data`;
+      await used(path);
+      for (const left of ['db/reading/000005.log', 'db-1/000005.ldb', 'wal/spare-0.tmp']) {
+        const file = `${path}/member/${left}`;
+        await mkdir(dirname(file), { recursive: true });
+        await writeFile(file, Buffer.alloc(MiB));
+        await files.leaveFree(0);
+        const data = await open(path);
+        expect(data.backend.applied.index).toBe(4);
+        await close(data);
+        await expect(stat(file)).rejects.toThrow('ENOENT');
+        await files.free();
+      }
+    } finally {
+      await files.unmount();
     }
-  } finally {
-    await files.unmount();
-  }
-});
+  },
+);
 
 test('it is created for its owner only, and found again', async () => {
   await withTemporaryDirectory(async (root) => {

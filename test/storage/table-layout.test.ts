@@ -53,7 +53,8 @@ function* batches(random: SeededPrng): Iterable<readonly Write[]> {
   for (let index = 1; index <= 30; index++) {
     const writes: Write[] = [];
     const kind = below(random, 12);
-    if (kind === 0) writes.push([`state/${below(random, 3)}`, below(random, 3) === 0 ? undefined : bytesOf(`${index}`)]);
+    if (kind === 0)
+      writes.push([`state/${below(random, 3)}`, below(random, 3) === 0 ? undefined : bytesOf(`${index}`)]);
     if (kind === 1) writes.push([recordKey(revision - below(random, revision), 0), undefined]);
     // A replica of a prefix lacks some revisions.
     if (kind === 2) revision += 2;

@@ -79,5 +79,7 @@ test('a segment of format 1 is continued, and a torn tail in it is told from cor
   expect(await openFormat1(() => undefined)).toBe('clean');
   expect(await openFormat1((file, ends) => file.fill(0, end(ends, -2) + 16))).toBe('torn');
   await expect(openFormat1((file, ends) => flip(file, end(ends, -2) + 20))).rejects.toThrow(WalCorruptError);
-  await expect(openFormat1((file, ends) => file.fill(0, end(ends, -4), end(ends, -3)))).rejects.toThrow(WalCorruptError);
+  await expect(openFormat1((file, ends) => file.fill(0, end(ends, -4), end(ends, -3)))).rejects.toThrow(
+    WalCorruptError,
+  );
 });

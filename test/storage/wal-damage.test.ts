@@ -7,9 +7,9 @@ import {
   encodeWalMetadata,
   readWalRecord,
   taggedSeals,
+  WalRecordWriter,
   type WalSeal,
   walSegmentTag,
-  WalRecordWriter,
 } from '../../src/codec/index.ts';
 import { Wal, WalCorruptError } from '../../src/storage/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';

@@ -39,21 +39,24 @@ test('an append is acknowledged after its sync', async () => {
   await wal.close();
 });
 
-test.each([0, 1, 8, 100, 150])('a write that fails after %d bytes is undone, and the log stays usable', async (written) => {
-  const disk = await memoryDisk();
-  const wal = await Wal.create(disk, '/d', METADATA, OPTIONS);
-  await wal.append(entries(1, 3), hardState(1, 2));
-  const before = disk.bytesOf('/d/0000000000000000-0000000000000000.wal').slice();
-  disk.failNextWrite(written);
-  await expect(wal.append(entries(4, 9))).rejects.toThrow(WalWriteError);
-  expect(disk.bytesOf('/d/0000000000000000-0000000000000000.wal')).toEqual(before);
-  expect(wal.lastIndex).toBe(3);
-  await wal.append(entries(4, 5, 2));
-  await wal.close();
-  const found = await Wal.open(disk, '/d', OPTIONS);
-  expect(indexesOf(found)).toBe('1..3 4@2..5@2');
-  expect(found.cut).toBeUndefined();
-});
+test.each([0, 1, 8, 100, 150])(
+  'a write that fails after %d bytes is undone, and the log stays usable',
+  async (written) => {
+    const disk = await memoryDisk();
+    const wal = await Wal.create(disk, '/d', METADATA, OPTIONS);
+    await wal.append(entries(1, 3), hardState(1, 2));
+    const before = disk.bytesOf('/d/0000000000000000-0000000000000000.wal').slice();
+    disk.failNextWrite(written);
+    await expect(wal.append(entries(4, 9))).rejects.toThrow(WalWriteError);
+    expect(disk.bytesOf('/d/0000000000000000-0000000000000000.wal')).toEqual(before);
+    expect(wal.lastIndex).toBe(3);
+    await wal.append(entries(4, 5, 2));
+    await wal.close();
+    const found = await Wal.open(disk, '/d', OPTIONS);
+    expect(indexesOf(found)).toBe('1..3 4@2..5@2');
+    expect(found.cut).toBeUndefined();
+  },
+);
 
 test('the zeros at the end of a large file are not loaded, and change nothing', async () => {
   const disk = await memoryDisk();

@@ -20,7 +20,11 @@ type LevelsBatch = ReturnType<Level['batch']>;
 export interface LevelBatchOptions {
   /** The database to write to; undefined while there is none. */
   readonly level: () => Level | undefined;
-  readonly write: (batch: { readonly bytes: number; readonly greatestKey: string; write(): Promise<void> }) => Promise<void>;
+  readonly write: (batch: {
+    readonly bytes: number;
+    readonly greatestKey: string;
+    write(): Promise<void>;
+  }) => Promise<void>;
 }
 
 /**

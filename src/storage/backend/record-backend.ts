@@ -29,9 +29,9 @@ import {
   isRecordValue,
   itemKey,
   itemKeys,
+  keyValueOf,
   noteKey,
   RECORD_HEAD_BYTES,
-  keyValueOf,
   type Summary,
   stateKey,
 } from './record-encoding.ts';
@@ -106,8 +106,8 @@ export class RecordBackend implements DurableBackend {
   }
 
   /**
-   * Opens the backend on a table, which it then owns. Migrates a table of format 1: see upgradeFormat. Throws BackendCorruptError if its summary is corrupt,
-   * DataDirectoryError if it is of another format.
+   * Opens the backend on a table, which it then owns. Migrates a table of format 1: see upgradeFormat. Throws
+   * BackendCorruptError if its summary is corrupt, DataDirectoryError if it is of another format.
    */
   static async open(stored: OrderedTable, options: BackendOptions): Promise<RecordBackend> {
     const table = await openLayout(stored);

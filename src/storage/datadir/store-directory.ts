@@ -117,8 +117,8 @@ export class StoreDirectory {
   }
 
   /**
-   * Opens the store in use, or creates it. Calls `locked` before it changes anything. Rejects with DataDirectoryError or BackendCorruptError, and leaves nothing
-   * open then.
+   * Opens the store in use, or creates it. Calls `locked` before it changes anything. Rejects with DataDirectoryError
+   * or BackendCorruptError, and leaves nothing open then.
    */
   async open(locked: () => Promise<void>): Promise<DurableBackend> {
     const { disk, tables } = this.#options;

@@ -10,8 +10,8 @@ import {
   type WalMetadata,
   type WalPosition,
   WalRecordWriter,
-  walSegmentTag,
   walRecordBytesMax,
+  walSegmentTag,
 } from '../../codec/index.ts';
 import type { DiskFile } from '../disk/disk.ts';
 import { EMPTY_HARD_STATE, type WalContents } from './wal-reader.ts';
