@@ -4,6 +4,7 @@ import { below, present, SeededPrng } from '../../src/base/index.ts';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from '../../src/peer/index.ts';
 import { encodePeerSnapshot, fromPeerSnapshot } from '../../src/snapshot/index.ts';
 import { STATE_CHUNK_BYTES_MAX } from '../../src/snapshot/peer/peer-writer.ts';
+import { storedKey } from '../../src/storage/backend/table-layout.ts';
 import {
   BackendCorruptError,
   type DataDirectory,
