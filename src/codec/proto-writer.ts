@@ -8,25 +8,26 @@
  *
  *     order of writing:  <- header <- tag <- length <- [ tag <- length <- prev_kv ]
  *
- * Large values that exist as bytes (the KeyValues of a range) become pieces of their own, without copying. Small ones
- * are copied, because a piece has a cost too.
+ * Large values that exist as bytes (the KeyValues of a range) become fragments of their own, without copying. Small
+ * ones are copied, because a fragment has a cost too.
  */
 
 import { assert, type Bytes } from '../base/index.ts';
 import { CHUNK_BYTES_MAX, takeChunk } from './chunk-pool.ts';
 
-/** A message as one array, or as pieces to be sent one after the other. */
+/** A message as one array, or as fragments to be sent one after the other. */
 export type EncodedMessage = Bytes | Pieces;
 
 export interface Pieces extends ReadonlyArray<Bytes> {
   /**
-   * The pool chunks that hold the pieces, for a message that is sent once. The sender takes them out and returns them.
+   * The pool chunks that hold the fragments, for a message that is sent once. The sender takes them out and returns
+   * them.
    */
   readonly chunks?: Bytes[];
 }
 
 /**
- * A message whose length is known, and whose bytes are produced while it is sent. It has no pieces of its own. The
+ * A message whose length is known, and whose bytes are produced while it is sent. It has no fragments of its own. The
  * server pulls the parts at the client's pace, and stops when the call ends, possibly before the first part.
  */
 export interface StreamedMessage extends Pieces {
@@ -46,12 +47,12 @@ export function isStreamed(message: EncodedMessage): message is StreamedMessage 
 /** All parts as one message in memory, for a receiver that cannot take them one by one. */
 export async function collected(message: EncodedMessage): Promise<EncodedMessage> {
   if (!isStreamed(message)) return message;
-  const pieces: Bytes[] = [];
-  for await (const part of message.parts) for (const piece of piecesOf(part)) pieces.push(piece);
-  return pieces;
+  const fragments: Bytes[] = [];
+  for await (const part of message.parts) for (const fragment of piecesOf(part)) fragments.push(fragment);
+  return fragments;
 }
 
-/** Bytes of this length or more are sent without copying. Copying less costs less than another piece. */
+/** Bytes of this length or more are sent without copying. Copying less costs less than another fragment. */
 export const PIECE_BYTES_MIN = 4096;
 
 const CHUNK_BYTES_MIN = 128;
@@ -62,8 +63,8 @@ export class ProtoWriter {
   /** Filled from its end. The written part begins at #at. */
   #chunk: Bytes;
   #at: number;
-  /** Finished pieces. The message's last piece comes first. */
-  readonly #pieces: Bytes[] = [];
+  /** Finished fragments. The message's last fragment comes first. */
+  readonly #fragments: Bytes[] = [];
   #piecesBytes = 0;
   /** Chunks taken from the pool; undefined if it must not use the pool. */
   readonly #pooled: Bytes[] | undefined;
@@ -96,7 +97,7 @@ export class ProtoWriter {
   raw(bytes: Bytes): void {
     if (bytes.length >= PIECE_BYTES_MIN) {
       this.#closeChunk(CHUNK_BYTES_MIN);
-      this.#pieces.push(bytes);
+      this.#fragments.push(bytes);
       this.#piecesBytes += bytes.length;
     } else {
       this.#reserve(bytes.length);
@@ -161,10 +162,10 @@ export class ProtoWriter {
   finish(): EncodedMessage {
     const chunks = this.#pooled;
     const isPooled = chunks !== undefined && chunks.length > 0;
-    if (this.#pieces.length === 0 && !isPooled) return this.#chunk.subarray(this.#at);
+    if (this.#fragments.length === 0 && !isPooled) return this.#chunk.subarray(this.#at);
     this.#closeChunk(0);
-    const pieces = this.#pieces.toReversed();
-    return isPooled ? Object.assign(pieces, { chunks }) : pieces;
+    const fragments = this.#fragments.toReversed();
+    return isPooled ? Object.assign(fragments, { chunks }) : fragments;
   }
 
   #newChunk(bytes: number): Bytes {
@@ -225,10 +226,10 @@ export class ProtoWriter {
   #closeChunk(nextBytes: number): void {
     const written = this.#chunk.length - this.#at;
     if (written > 0) {
-      this.#pieces.push(this.#chunk.subarray(this.#at));
+      this.#fragments.push(this.#chunk.subarray(this.#at));
       this.#piecesBytes += written;
     }
-    // The unused front part of the chunk is used for the next piece.
+    // The unused front part of the chunk is used for the next fragment.
     if (this.#at >= nextBytes) {
       this.#chunk = this.#chunk.subarray(0, this.#at);
     } else {
@@ -238,14 +239,14 @@ export class ProtoWriter {
   }
 }
 
-/** Joins the pieces. A message in one piece is returned as it is. */
+/** Joins the fragments. A message in one fragment is returned as it is. */
 export function joined(message: EncodedMessage): Bytes {
   if (message instanceof Uint8Array) return message;
   assert(!isStreamed(message), 'a streamed message must be collected first');
   return message.length === 1 && message[0] !== undefined ? message[0] : Buffer.concat(message);
 }
 
-/** The message as pieces. */
+/** The message as fragments. */
 export function piecesOf(message: EncodedMessage): readonly Bytes[] {
   assert(!isStreamed(message), 'a streamed message must be collected first');
   return message instanceof Uint8Array ? [message] : message;
@@ -256,6 +257,6 @@ export function lengthOf(message: EncodedMessage): number {
   if (message instanceof Uint8Array) return message.length;
   if (isStreamed(message)) return message.streamedBytes;
   let length = 0;
-  for (const piece of message) length += piece.length;
+  for (const fragment of message) length += fragment.length;
   return length;
 }

@@ -33,7 +33,7 @@ export interface Proposal {
   /**
    * The decoded request, if it was decoded already. It is not decoded again when it is applied here. Must not change.
    */
-  readonly asked?: MachineRequest;
+  readonly decoded?: MachineRequest;
   /** The waiting caller. If it has given up before the request is in a log, the request is dropped. */
   readonly caller?: { readonly cancelled: boolean } | undefined;
   /** Gets the outcome before any later entry is compacted, so that it can retain the views of the result. */

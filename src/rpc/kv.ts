@@ -81,7 +81,7 @@ class KvService {
       kind: 'put',
       request,
       by: this.#options.callers.of(call),
-      asked: operation,
+      decoded: operation,
       caller: call,
     } as const;
     return operation.prevKv ? this.#write(proposal, call) : this.#propose(proposal).then(this.#headerOnly);
@@ -94,7 +94,7 @@ class KvService {
     const operation = decodeDeleteRange(request);
     checkDeleteRange(operation);
     const by = this.#options.callers.of(call);
-    return await this.#write({ kind: 'deleteRange', request, by, asked: operation, caller: call }, call);
+    return await this.#write({ kind: 'deleteRange', request, by, decoded: operation, caller: call }, call);
   }
 
   async txn(request: Bytes, call: CallContext): Promise<Message> {
@@ -102,7 +102,7 @@ class KvService {
     checkTxn(operation, this.#options.txnOpsMax);
     if (!mayWrite(operation)) return await this.#reads.txn(operation, call);
     const by = this.#options.callers.of(call);
-    return await this.#write({ kind: 'txn', request, by, asked: operation, caller: call }, call);
+    return await this.#write({ kind: 'txn', request, by, decoded: operation, caller: call }, call);
   }
 
   async compact(request: Bytes, call: CallContext): Promise<Message> {

@@ -118,12 +118,12 @@ test('rejecting new proposals does not affect pending ones; stopping does', asyn
 
 test('the request of an own entry is not decoded again while its caller waits', async () => {
   const { proposer, log } = setUp();
-  const asked = decodePut(PUT.request);
-  const first = proposer.propose({ ...PUT, asked });
-  const second = proposer.propose({ ...PUT, asked: decodePut(Uint8Array.of(0x0a, 1, 0x6c)) });
+  const decoded = decodePut(PUT.request);
+  const first = proposer.propose({ ...PUT, decoded });
+  const second = proposer.propose({ ...PUT, decoded: decodePut(Uint8Array.of(0x0a, 1, 0x6c)) });
   const [one, other] = [present(log.proposed[0], 'the first'), present(log.proposed[1], 'the second')];
-  expect(proposer.own(one.data)).toMatchObject({ id: 100, asked });
-  expect(proposer.own(one.data)?.asked).toBe(asked);
+  expect(proposer.own(one.data)).toMatchObject({ id: 100, decoded });
+  expect(proposer.own(one.data)?.decoded).toBe(decoded);
   // In the place of one that was truncated, or from the leader: other bytes, though they be equal or have the same id.
   expect(proposer.own(Uint8Array.from(one.data))).toBeUndefined();
   expect(proposer.own(one.data.subarray(0))).toBeUndefined();
@@ -139,7 +139,7 @@ test('the request of an own entry is not decoded again while its caller waits', 
 test('a request is decoded once, at the latest on its way into the log', () => {
   const { proposer, log } = setUp();
   void proposer.propose(PUT);
-  expect(proposer.own(present(log.proposed[0], 'the first').data)?.asked).toEqual(decodePut(PUT.request));
+  expect(proposer.own(present(log.proposed[0], 'the first').data)?.decoded).toEqual(decodePut(PUT.request));
 });
 
 test('a request that could not be read when it is applied is rejected', () => {
@@ -152,12 +152,12 @@ test('a request that could not be read when it is applied is rejected', () => {
 test('a proposal is pending until it has an outcome, or its caller has gone', async () => {
   const { proposer, log } = setUp();
   const caller = { cancelled: false };
-  const told = proposer.propose({ ...PUT, caller });
+  const outcome = proposer.propose({ ...PUT, caller });
   const given = failure(proposer.propose({ ...PUT, caller }));
   const [first, second] = log.proposed.map(({ by }) => by);
   expect([first?.isAwaited, second?.isAwaited]).toEqual([true, true]);
   proposer.settle(100, DONE);
-  await told;
+  await outcome;
   expect([first?.isAwaited, second?.isAwaited]).toEqual([false, true]);
   caller.cancelled = true;
   expect(second?.isAwaited).toBe(false);

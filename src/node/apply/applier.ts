@@ -24,7 +24,7 @@ import type { Entry, Position } from '../../raft/index.ts';
 import { nextTick } from '../../scheduler/index.ts';
 import type { ApplyBackpressure, WatchableStore } from '../../watch/index.ts';
 import type { CompactionResult, Outcome } from '../member.ts';
-import type { Asked, Proposer } from '../propose/proposer.ts';
+import type { DecodedRequest, Proposer } from '../propose/proposer.ts';
 import { IndexWaiters } from '../read/index-waiters.ts';
 import type { AppliedState } from './applied-state.ts';
 import { machineRequest } from './machine-request.ts';
@@ -61,7 +61,7 @@ interface Settled {
 /** An entry that is applied in steps. */
 interface LongEntry {
   readonly entry: Entry;
-  readonly request: Asked;
+  readonly request: DecodedRequest;
 }
 
 export class Applier {
@@ -211,7 +211,7 @@ export class Applier {
       failpoint = this.#reachFailpoint(entry);
       if (failpoint !== undefined) break;
       const request = this.#requestOf(entry);
-      if (request !== undefined && state.machine.isLong(request.asked)) {
+      if (request !== undefined && state.machine.isLong(request.decoded)) {
         this.#long = { entry, request };
         break;
       }
@@ -231,7 +231,7 @@ export class Applier {
     state.backend.apart();
     this.#now = clock.now();
     this.#isMidEntry = true;
-    const steps = state.machine.applySteps(request.asked, request.by, entry.index);
+    const steps = state.machine.applySteps(request.decoded, request.by, entry.index);
     let step = steps.next();
     while (step.done !== true) {
       // Asking for the pressure also lets the backend write what the entry has deleted so far.
@@ -255,15 +255,15 @@ export class Applier {
   }
 
   /** Undefined for an entry without a request, such as the one that begins a leader's term. */
-  #requestOf(entry: Entry): Asked | undefined {
+  #requestOf(entry: Entry): DecodedRequest | undefined {
     if (entry.data.length === 0 && entry.kind === 'normal') return undefined;
     return this.#options.proposals.own(entry.data) ?? requestOf(entry);
   }
 
-  #applyEntry(entry: Entry, request: Asked | undefined): Settled | undefined {
+  #applyEntry(entry: Entry, request: DecodedRequest | undefined): Settled | undefined {
     this.#checkFollows(entry);
     if (request !== undefined) {
-      const applied = this.#options.state.machine.apply(request.asked, request.by, entry.index);
+      const applied = this.#options.state.machine.apply(request.decoded, request.by, entry.index);
       return this.#applied(entry, request, applied);
     }
     this.#index = entry.index;
@@ -278,7 +278,7 @@ export class Applier {
   }
 
   /** The state includes this entry. Passes its events on, and returns the outcome for the proposal. */
-  #applied(entry: Entry, { id, asked }: Asked, applied: Applied): Settled {
+  #applied(entry: Entry, { id, decoded }: DecodedRequest, applied: Applied): Settled {
     this.#index = entry.index;
     this.#term = entry.term;
     if (applied.ok && applied.events?.length !== 0) {
@@ -286,7 +286,7 @@ export class Applier {
     }
     const begun = this.#now;
     this.#now = this.#options.clock.now();
-    this.#options.observe(asked, (this.#now - begun) / 1000, applied.ok);
+    this.#options.observe(decoded, (this.#now - begun) / 1000, applied.ok);
     return { id, outcome: this.#outcome(applied) };
   }
 
@@ -314,15 +314,15 @@ export class Applier {
  * The entry's request, and the id of its proposal. An entry that cannot be decoded is a no-op, on every member alike:
  * proposer.ts keeps such requests out of the log, but one that got in must not end all members.
  */
-function requestOf(entry: Entry): Asked | undefined {
+function requestOf(entry: Entry): DecodedRequest | undefined {
   if (entry.kind === 'configuration') {
     const change = decodeMembershipChange(entry.data);
     const configuration = encodeConfiguration(entry.configuration);
-    return { id: change.proposal, by: 'member', asked: { kind: 'configuration', change, configuration } };
+    return { id: change.proposal, by: 'member', decoded: { kind: 'configuration', change, configuration } };
   }
   const { id, by, kind, request } = decodeInternalRequest(entry.data);
   try {
-    return { id, by, asked: machineRequest(kind, request) };
+    return { id, by, decoded: machineRequest(kind, request) };
   } catch (error) {
     if (error instanceof ProtocolError) return undefined;
     throw error;

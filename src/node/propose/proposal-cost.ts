@@ -13,6 +13,6 @@ export function mayAddData({ kind }: Proposal): boolean {
 }
 
 /** The bytes that the proposal adds, 0 if none. Decodes the request, unless that was done. */
-export function costOf({ kind, request, asked = machineRequest(kind, request) }: Proposal): number {
-  return costBytes(asked);
+export function costOf({ kind, request, decoded = machineRequest(kind, request) }: Proposal): number {
+  return costBytes(decoded);
 }

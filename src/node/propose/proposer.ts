@@ -1,9 +1,9 @@
 /**
  * The pending proposals: from a service's request, through the log, to the outcome.
  *
- * Each proposal has an id, which is part of its entry. When the entry is applied, the id tells which proposal gets the
- * outcome. Ids count up from a random number. So entries of an earlier run of this member, which are applied again at
- * its start, match no proposal.
+ * Each proposal has an id, which is part of its entry. When the entry is applied, the id selects the proposal that gets
+ * the outcome. Ids count up from a random number. So entries of an earlier run of this member, which are applied again
+ * at its start, match no proposal.
  */
 
 import { type Author, NOBODY } from '../../auth/index.ts';
@@ -21,10 +21,10 @@ export const PROPOSALS_PENDING_MAX = 5000;
 const SWEEP_MS = 500;
 
 /** An entry's request, its author, and the proposal's id. */
-export interface Asked {
+export interface DecodedRequest {
   readonly id: number;
   readonly by: Author;
-  readonly asked: MachineRequest;
+  readonly decoded: MachineRequest;
 }
 
 interface PendingParts {
@@ -35,7 +35,7 @@ interface PendingParts {
    * The request that `data` encodes, so that it is not decoded again. Keeps the received bytes in memory until it is
    * applied.
    */
-  readonly own?: Asked & { readonly data: Bytes };
+  readonly own?: DecodedRequest & { readonly data: Bytes };
   readonly caller?: Proposal['caller'];
   readonly applied?: Proposal['applied'];
 }
@@ -99,14 +99,14 @@ export class Proposer {
    * be. Throws ProtocolError if the request cannot be decoded: it must not get into the log.
    */
   propose(proposal: Proposal): Promise<Outcome> {
-    const { kind, request, by = NOBODY, asked = machineRequest(kind, request), caller, applied } = proposal;
+    const { kind, request, by = NOBODY, decoded = machineRequest(kind, request), caller, applied } = proposal;
     const rejection = this.#currentRejection(kind);
     if (rejection !== undefined) return Promise.reject(new RequestError(rejection));
     const number = this.#proposed++;
     const id = this.#firstId + number;
     const data = encodeInternalRequest({ id, kind, request, by });
     return new Promise((resolve, reject) => {
-      const own = { id, by, asked, data };
+      const own = { id, by, decoded, data };
       this.#log.propose(data, this.#add(number, { deadline: this.#deadline(), resolve, reject, own, caller, applied }));
     });
   }
@@ -136,7 +136,7 @@ export class Proposer {
    * The decoded request, if `data` is the very object that was proposed here. Undefined for all other entries, which
    * must be decoded.
    */
-  own(data: Bytes): Asked | undefined {
+  own(data: Bytes): DecodedRequest | undefined {
     if (this.#pending.size === 0) return undefined;
     const own = this.#pending.get(internalRequestId(data) - this.#firstId)?.parts.own;
     return own?.data === data ? own : undefined;
@@ -163,10 +163,10 @@ export class Proposer {
 
   /** Whether a disk is full. If so, new proposals are rejected; pending ones still fit. */
   shortOfSpace = false;
-  /** Whether the store can be compacted all the same. That takes little of the log, and may make room. */
+  /** Whether the store can be compacted all the same. That takes little of the log, and may free space. */
   canCompact = false;
 
-  /** Rejects all new proposals. Pending ones go on. */
+  /** Rejects all new proposals. Pending ones continue. */
   refuse(code: ErrorCode): void {
     this.#rejection ??= code;
   }

@@ -13,7 +13,7 @@
  *
  * After a failed write LevelDB's log may end in the middle of a record, and after a failure in the background LevelDB
  * rejects all writes. So nothing is written until the database has been closed and reopened. Meanwhile reads are
- * answered from a copy (level-copy.ts):
+ * served from a copy (level-copy.ts):
  *
  *     failed, still read      ->      closed, the copy is read      ->      reopened, the copy is removed
  *
@@ -44,7 +44,7 @@ import { TableLock } from './table-lock.ts';
 
 /** The size on disk is looked up again after so many bytes written. */
 const SIZE_STALE_BYTES = 4 * 1024 * 1024;
-/** How often the size is looked up when LevelDB turns a log into a table meanwhile. Then the last answer is taken. */
+/** How often the size is looked up when LevelDB turns a log into a table meanwhile. Then the last result is taken. */
 const MEASUREMENTS_MAX = 3;
 const IN_USE = 'it is in use by another process';
 const BEFORE_ALL_KEYS = '';
@@ -87,8 +87,8 @@ export class LevelDatabase implements OrderedTable {
   }
 
   /**
-   * Opens or makes the database in a directory. `cut` is told what was cut off LevelDB's logs (level-log.ts). Rejects
-   * with DataDirectoryError or BackendCorruptError.
+   * Opens or makes the database in a directory. `cut` is called with what was truncated from LevelDB's logs
+   * (level-log.ts). Rejects with DataDirectoryError or BackendCorruptError.
    */
   static async open(path: string, cut?: (rest: LevelLogRest) => void): Promise<LevelDatabase> {
     if (inUse.has(resolve(path))) throw new DataDirectoryError(path, IN_USE);
@@ -105,7 +105,7 @@ export class LevelDatabase implements OrderedTable {
     await checkCopyFree(path);
     const level = await openLevel(path, cut).catch(async (error: unknown) => {
       if (!isOutOfSpace(error)) throw error;
-      // The copy that a crash has left may take the room. Nobody reads it, because LevelDB had the lock.
+      // The copy that a crash has left may take the space. Nobody reads it, because LevelDB had the lock.
       await removeCopy(path);
       return await openLevel(path, cut);
     });

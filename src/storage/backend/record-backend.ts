@@ -1,7 +1,7 @@
 /**
  * The backend: records and small state in an ordered table, which is LevelDB.
  *
- * A change goes into the cache and into a batch, which is written in the background (batch-writer.ts). Reads ask the
+ * A change goes into the cache and into a batch, which is written in the background (batch-writer.ts). Reads try the
  * cache first, then the table. The cache has everything that is not written yet, so a read sees all earlier changes.
  *
  * Long reads use a snapshot (state-snapshot.ts). While one is open, no record is deleted.
@@ -285,7 +285,7 @@ export class RecordBackend implements DurableBackend {
   async defragment(): Promise<void> {
     const deletedBytes = this.#deletedBytes;
     await this.#writer.written();
-    for (const [from, to] of piecesOf(this.sizeBytes(), this.#mark.currentRevision)) {
+    for (const [from, to] of defragmentRanges(this.sizeBytes(), this.#mark.currentRevision)) {
       this.#writer.checkWritable();
       await this.#table.compact(from, to);
     }
@@ -371,11 +371,11 @@ export class RecordBackend implements DurableBackend {
  * Divides the keys of a store of this size into ranges of about DEFRAGMENTED_BYTES. Compacting one takes a thread of
  * Node's pool, which also syncs the log, and closing the table waits for it.
  */
-function* piecesOf(bytes: number, currentRevision: number): Iterable<readonly [from: string, to: string]> {
+function* defragmentRanges(bytes: number, currentRevision: number): Iterable<readonly [from: string, to: string]> {
   const count = Math.ceil(bytes / DEFRAGMENTED_BYTES);
   let from = BEFORE_ALL_KEYS;
-  for (let piece = 1; piece < count; piece++) {
-    const to = recordKey(Math.floor((currentRevision * piece) / count), 0);
+  for (let range = 1; range < count; range++) {
+    const to = recordKey(Math.floor((currentRevision * range) / count), 0);
     yield [from, to];
     from = to;
   }

@@ -1,5 +1,5 @@
 /**
- * The keys of records: revision and place in it, in hexadecimal, so that the order of texts is that of revisions.
+ * The keys of records: revision and sub-revision, in hexadecimal, so that the order of texts is that of revisions.
  *
  *     r 0000000000002a 00000000       record (42, 0)
  *
@@ -38,7 +38,7 @@ export function mainOfKey(key: string): number {
   return joined(digitsOfText(key, 1, HIGH_DIGITS), digitsOfText(key, 1 + HIGH_DIGITS, LOW_DIGITS));
 }
 
-/** The place in the revision; below 0 if the key has another form. */
+/** The sub-revision; below 0 if the key has another form. */
 export function subOfKey(key: string): number {
   return digitsOfText(key, SUB_AT, SUB_DIGITS);
 }

@@ -1,5 +1,5 @@
 /**
- * The number of records and the sum of their places' hashes. A record that is missing, or that has reappeared, changes
+ * The number of records and the sum of their keys' hashes. A record that is missing, or that has reappeared, changes
  * both.
  */
 
