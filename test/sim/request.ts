@@ -37,7 +37,7 @@ const NUMBER_FIELD = 1000;
 export function proposalOf(number: number, request: WriteRequest): Proposal {
   const kind: InternalKind = request.kind;
   const bytes = Buffer.concat([encode(request), numbered(number)]);
-  return { kind, request: bytes, asked: machineRequest(kind, bytes) };
+  return { kind, request: bytes, decoded: machineRequest(kind, bytes) };
 }
 
 /** The number of the request in an entry; undefined if it has none. */
