@@ -1,0 +1,172 @@
+/**
+ * Members with a small heap, filled up to their quota, get every kind of request over all of their keys. They must stay
+ * up and agree. FULL_STORE_QUOTA_BYTES sets a larger quota for a longer run.
+ */
+
+import { expect, onTestFinished, test } from 'vitest';
+import { Status } from '../../src/base/index.ts';
+import { etcdserverpb as pb } from '../../src/gen/etcd.js';
+import { startCluster } from '../support/test-cluster.ts';
+import { answerOf, WireClient } from '../support/wire-client.ts';
+
+const QUOTA_BYTES = Number(process.env['FULL_STORE_QUOTA_BYTES'] ?? 6_000_000);
+const RESPONSE_BYTES = 2_000_000;
+/** An object for each key would take more. */
+const HEAP_MIB = 48;
+const LEASE = 7;
+const PUTS_PER_TXN = 128;
+const TXNS_IN_FLIGHT = 8;
+
+const ALL = { key: Buffer.from('k/'), range_end: Buffer.from('k0') };
+const VALUE = Buffer.alloc(32, 'v');
+const keyAt = (index: number): Buffer => Buffer.from(`k/${String(index).padStart(9, '0')}`);
+/** Every eighth key has the lease. */
+const leaseAt = (index: number): number => (index % 8 === 0 ? LEASE : 0);
+
+interface Codec<T> {
+  encode(message: T): { finish(): Uint8Array };
+}
+
+class Member {
+  readonly endpoint: string;
+  readonly wire: WireClient;
+
+  constructor(endpoint: string) {
+    this.endpoint = endpoint;
+    this.wire = new WireClient(Number(new URL(endpoint).port));
+    onTestFinished(() => this.wire.close());
+  }
+
+  /** Rejects with the status and the message of a call that fails. */
+  async call<T, R>(method: string, codec: Codec<T>, request: T, response: { decode(bytes: Uint8Array): R }): Promise<R> {
+    const { code, message, messages } = await this.wire.unary(`/etcdserverpb.${method}`, codec.encode(request).finish());
+    if (code !== Status.ok) throw new Error(`${code}: ${message}`);
+    return response.decode(Buffer.concat(messages));
+  }
+
+  range(request: pb.IRangeRequest): Promise<pb.RangeResponse> {
+    return this.call('KV/Range', pb.RangeRequest, { ...ALL, ...request }, pb.RangeResponse);
+  }
+
+  txn(request: pb.ITxnRequest): Promise<pb.TxnResponse> {
+    return this.call('KV/Txn', pb.TxnRequest, request, pb.TxnResponse);
+  }
+
+  json(path: string, fields: object): Promise<Response> {
+    const body = JSON.stringify({ key: btoa('k/'), range_end: btoa('k0'), ...fields });
+    return fetch(`${this.endpoint}/v3/kv/${path}`, { method: 'POST', body });
+  }
+
+  /** Resolves when the watcher exists. Then it counts the events with a previous value, and their revisions. */
+  async watch(fragment: boolean): Promise<{ events: number; readonly revisions: Set<number> }> {
+    const seen = { events: 0, revisions: new Set<number>() };
+    const stream = this.wire.duplex('/etcdserverpb.Watch/Watch');
+    stream.write(Buffer.from(pb.WatchRequest.encode({ create_request: { ...ALL, prev_kv: true, fragment } }).finish()));
+    await new Promise<void>((created) => {
+      stream.on('data', (message: Buffer) => {
+        created();
+        for (const { kv, prev_kv } of pb.WatchResponse.decode(message).events) {
+          if (prev_kv) seen.events++;
+          seen.revisions.add(Number(kv?.mod_revision));
+        }
+      });
+    });
+    return seen;
+  }
+
+  async metric(name: string): Promise<number> {
+    const text = await (await fetch(`${this.endpoint}/metrics`)).text();
+    return Number(new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1]);
+  }
+}
+
+/** Puts keys until the quota rejects them. Resolves to their number. */
+async function fill(member: Member): Promise<number> {
+  await member.call('Lease/LeaseGrant', pb.LeaseGrantRequest, { ID: LEASE, TTL: 3600 }, pb.LeaseGrantResponse);
+  let next = 0;
+  const writer = async (): Promise<never> => {
+    for (;;) {
+      const indexes = Array.from({ length: PUTS_PER_TXN }, () => next++);
+      await member.txn({ success: indexes.map((i) => ({ request_put: { key: keyAt(i), value: VALUE, lease: leaseAt(i) } })) });
+    }
+  };
+  await Promise.all(Array.from({ length: TXNS_IN_FLIGHT }, () => expect(writer()).rejects.toThrow('database space exceeded')));
+  return Number((await member.range({ count_only: true })).count);
+}
+
+async function readEverything(member: Member, keys: number): Promise<void> {
+  const tooLarge = `more than the ${RESPONSE_BYTES} bytes of --quota-response-bytes; read it in pages with \`limit\`, or use RangeStream`;
+  await expect(member.range({})).rejects.toThrow(new RegExp(`^${Status.resourceExhausted}: .*${tooLarge}`));
+  await expect(member.range({ keys_only: true, sort_order: 2 })).rejects.toThrow(tooLarge);
+  await expect(member.txn({ success: [{ request_range: ALL }] })).rejects.toThrow(tooLarge);
+  const json = await member.json('range', {});
+  expect([json.status, await json.text()]).toEqual([429, expect.stringContaining(tooLarge)]);
+  expect(await member.metric('watchraft_responses_too_large_total')).toBe(4);
+
+  // Each page takes more than half of the budget, so they wait for each other.
+  const pages = await Promise.all([0, 1, 2, 3, 4].map((sort_target) => member.range({ limit: 20_000, sort_target, sort_order: 1 })));
+  expect(pages.map(({ kvs, count }) => [kvs.length, Number(count)])).toEqual(pages.map(() => [20_000, keys]));
+  const { kvs } = (await (await member.json('range', { limit: 20_000 })).json()) as { kvs: unknown[] };
+  expect(kvs).toHaveLength(20_000);
+
+  const stream = member.wire.serverStream('/etcdserverpb.KV/RangeStream', pb.RangeRequest.encode(ALL).finish());
+  const chunks = (await answerOf(stream)).messages.map((message) => pb.RangeStreamResponse.decode(message));
+  expect(chunks.reduce((sum, chunk) => sum + (chunk.range_response?.kvs?.length ?? 0), 0)).toBe(keys);
+}
+
+/** Deletes all keys in two revisions: by revoking the lease, and by a transaction that returns all of the rest twice. */
+async function deleteEverything(member: Member, keys: number): Promise<void> {
+  const lease = { ID: LEASE, keys: true };
+  const leased = await member.call('Lease/LeaseTimeToLive', pb.LeaseTimeToLiveRequest, lease, pb.LeaseTimeToLiveResponse);
+  expect(leased.keys).toHaveLength(keys / 8);
+  await member.call('Lease/LeaseRevoke', pb.LeaseRevokeRequest, lease, pb.LeaseRevokeResponse);
+  const { succeeded, responses } = await member.txn({
+    compare: [{ ...ALL, target: pb.Compare.CompareTarget.VALUE, value: VALUE }],
+    success: [
+      { request_range: { ...ALL, keys_only: true, sort_order: 2 } },
+      { request_delete_range: { ...ALL, prev_kv: true } },
+      { request_range: ALL },
+    ],
+  });
+  const [before, deleted, after] = responses;
+  const lengths = [before?.response_range?.kvs, deleted?.response_delete_range?.prev_kvs, after?.response_range?.kvs];
+  expect([succeeded, ...lengths.map((kvs) => kvs?.length)]).toEqual([true, (keys * 7) / 8, (keys * 7) / 8, 0]);
+}
+
+async function expectEqualHashes(members: readonly Member[]): Promise<void> {
+  const hashes = await Promise.all(
+    members.map(async (member) => {
+      // A linearizable read waits until the member has applied everything.
+      await member.range({ count_only: true });
+      const { hash, header } = await member.call('Maintenance/HashKV', pb.HashKVRequest, {}, pb.HashKVResponse);
+      return `${hash} at ${Number(header?.revision)}`;
+    }),
+  );
+  expect(new Set(hashes).size).toBe(1);
+}
+
+test.each([1, 3])('%i full members serve or reject every request over all keys, and stay up', { timeout: 600_000 }, async (size) => {
+  await using cluster = await startCluster({
+    size,
+    flags: [`--quota-memory-bytes=${QUOTA_BYTES}`, `--quota-response-bytes=${RESPONSE_BYTES}`],
+    env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` },
+  });
+  const all = cluster.endpoints.map((endpoint) => new Member(endpoint));
+  const [first, last] = [all[0] as Member, all.at(-1) as Member];
+  const keys = await fill(first);
+  expect(keys).toBeGreaterThan(QUOTA_BYTES / 80);
+  await readEverything(last, keys);
+
+  const watchers = [await first.watch(true), await last.watch(false)];
+  await deleteEverything(last, keys);
+  for (const seen of watchers) {
+    await expect.poll(() => seen.events, { timeout: 120_000 }).toBe(keys);
+    expect(seen.revisions.size).toBe(2);
+  }
+  await expectEqualHashes(all);
+
+  const revision = Number((await first.range({})).header?.revision);
+  await first.call('KV/Compact', pb.CompactionRequest, { revision, physical: true }, pb.CompactionResponse);
+  await expectEqualHashes(all);
+  for (const member of all) expect(await member.metric('watchraft_response_memory_bytes')).toBe(0);
+});
