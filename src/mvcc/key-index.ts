@@ -186,15 +186,18 @@ export class KeyIndex {
     if (!this.#tree.find(key)) return;
     const newest = new Float64Array(NUMBERS);
     readNumbers(this.#tree.words, this.#tree.at, newest, 0);
-    const links: number[] = [];
+    // The chain leads from new to old. So it notes where each part begins, and walks each part again.
+    const starts: number[] = [];
+    let count = 0;
     for (let link = olderAt(this.#tree.words, this.#tree.at); link !== 0; link = chains.after(link)) {
-      links.push(link);
-      if (links.length % LINKS_PER_PAUSE === 0) yield new Float64Array(0);
+      if (count % partMax === 0) starts.push(link);
+      if (++count % LINKS_PER_PAUSE === 0) yield new Float64Array(0);
     }
-    while (links.length > 0) {
-      const part = links.splice(-partMax);
-      const numbers = new Float64Array(NUMBERS * part.length);
-      part.forEach((link, i) => readNumbers(chains.wordsOf(link), chains.atOf(link), numbers, NUMBERS * i));
+    for (let link = starts.pop(); link !== undefined; link = starts.pop()) {
+      const numbers = new Float64Array(NUMBERS * Math.min(partMax, count - starts.length * partMax));
+      for (let at = 0; at < numbers.length; at += NUMBERS, link = chains.after(link)) {
+        readNumbers(chains.wordsOf(link), chains.atOf(link), numbers, at);
+      }
       yield numbers;
     }
     yield newest;

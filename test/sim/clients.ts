@@ -224,7 +224,9 @@ export class Clients {
   #someDelete(): Change {
     const key = this.#someKey();
     const isRange = below(this.#options.prng, 4) === 0;
-    return { kind: 'deleteRange', range: { key, end: isRange ? `${key}~` : undefined } };
+    // The range from k0 has all keys.
+    const end = key === 'k0' ? 'k~' : `${key}~`;
+    return { kind: 'deleteRange', range: { key, end: isRange ? end : undefined } };
   }
 
   #someKey(): string {
