@@ -1,18 +1,31 @@
 /**
  * Members with a small heap, filled up to their quota, get every kind of request over all of their keys. They must stay
- * up and agree. FULL_STORE_QUOTA_BYTES sets a larger quota for a longer run.
+ * up and agree. 
+ *
+ * With FULL_STORE_MIB=512 they get the default limits for that much memory instead, and the peak of their anonymous
+ * memory is printed and checked (Linux).
  */
 
+import { existsSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
+import { memoryLimitsOf } from '../../src/server/memory-limits.ts';
 import { startCluster } from '../support/test-cluster.ts';
 import { answerOf, WireClient } from '../support/wire-client.ts';
 
-const QUOTA_BYTES = Number(process.env['FULL_STORE_QUOTA_BYTES'] ?? 6_000_000);
-const RESPONSE_BYTES = 2_000_000;
-/** An object for each key would take more. */
-const HEAP_MIB = 48;
+const MIB = 1024 * 1024;
+const MEMORY_MIB = Number(process.env['FULL_STORE_MIB'] ?? 0);
+const DEFAULTS = { memoryQuotaBytes: 0, responseQuotaBytes: 0, cacheBytes: 0, requestBytesMax: 0 };
+const LIMITS =
+  MEMORY_MIB > 0
+    ? memoryLimitsOf(DEFAULTS, MEMORY_MIB * MIB)
+    : { bytesMax: 6_000_000, responseBytesMax: 2_000_000, cacheBytes: 4 * MIB };
+const { bytesMax: QUOTA_BYTES, responseBytesMax: RESPONSE_BYTES } = LIMITS;
+/** Node takes half of a container for its heap. Into 48 MiB an object for each key would not fit. */
+const HEAP_MIB = MEMORY_MIB / 2 || 48;
+/** A page of so many keys takes more than half of the budget. */
+const PAGE_KEYS = Math.floor(RESPONSE_BYTES / 100);
 const LEASE = 7;
 const PUTS_PER_TXN = 128;
 const TXNS_IN_FLIGHT = 8;
@@ -97,17 +110,17 @@ async function fill(member: Member): Promise<number> {
 async function readEverything(member: Member, keys: number): Promise<void> {
   const tooLarge = `more than the ${RESPONSE_BYTES} bytes of --quota-response-bytes; read it in pages with \`limit\`, or use RangeStream`;
   await expect(member.range({})).rejects.toThrow(new RegExp(`^${Status.resourceExhausted}: .*${tooLarge}`));
-  await expect(member.range({ keys_only: true, sort_order: 2 })).rejects.toThrow(tooLarge);
+  await expect(member.range({ sort_order: 2 })).rejects.toThrow(tooLarge);
   await expect(member.txn({ success: [{ request_range: ALL }] })).rejects.toThrow(tooLarge);
   const json = await member.json('range', {});
   expect([json.status, await json.text()]).toEqual([429, expect.stringContaining(tooLarge)]);
   expect(await member.metric('watchraft_responses_too_large_total')).toBe(4);
 
-  // Each page takes more than half of the budget, so they wait for each other.
-  const pages = await Promise.all([0, 1, 2, 3, 4].map((sort_target) => member.range({ limit: 20_000, sort_target, sort_order: 1 })));
-  expect(pages.map(({ kvs, count }) => [kvs.length, Number(count)])).toEqual(pages.map(() => [20_000, keys]));
-  const { kvs } = (await (await member.json('range', { limit: 20_000 })).json()) as { kvs: unknown[] };
-  expect(kvs).toHaveLength(20_000);
+  // The pages must wait for each other.
+  const pages = await Promise.all([0, 1, 2, 3, 4].map((sort_target) => member.range({ limit: PAGE_KEYS, sort_target, sort_order: 1 })));
+  expect(pages.map(({ kvs, count }) => [kvs.length, Number(count)])).toEqual(pages.map(() => [PAGE_KEYS, keys]));
+  const { kvs } = (await (await member.json('range', { limit: PAGE_KEYS })).json()) as { kvs: unknown[] };
+  expect(kvs).toHaveLength(PAGE_KEYS);
 
   const stream = member.wire.serverStream('/etcdserverpb.KV/RangeStream', pb.RangeRequest.encode(ALL).finish());
   const chunks = (await answerOf(stream)).messages.map((message) => pb.RangeStreamResponse.decode(message));
@@ -145,14 +158,30 @@ async function expectEqualHashes(members: readonly Member[]): Promise<void> {
   expect(new Set(hashes).size).toBe(1);
 }
 
+/** Samples the processes until the test ends. */
+function checkPeakMemory(pids: readonly (number | undefined)[]): void {
+  let peakMib = 0;
+  const sampler = setInterval(() => {
+    for (const path of pids.map((pid) => `/proc/${pid}/status`).filter(existsSync)) {
+      peakMib = Math.max(peakMib, Number(/RssAnon:\s*(\d+)/.exec(readFileSync(path, 'utf8'))?.[1] ?? 0) / 1024);
+    }
+  }, 20);
+  onTestFinished(() => {
+    clearInterval(sampler);
+    process.stdout.write(`peak anonymous memory: ${Math.round(peakMib)} of ${MEMORY_MIB} MiB\n`);
+    expect(peakMib).toBeLessThan(MEMORY_MIB);
+  });
+}
+
 test.each([1, 3])('%i full members serve or reject every request over all keys, and stay up', { timeout: 600_000 }, async (size) => {
   await using cluster = await startCluster({
     size,
-    flags: [`--quota-memory-bytes=${QUOTA_BYTES}`, `--quota-response-bytes=${RESPONSE_BYTES}`],
+    flags: [`--quota-memory-bytes=${QUOTA_BYTES}`, `--quota-response-bytes=${RESPONSE_BYTES}`, `--backend-cache-bytes=${LIMITS.cacheBytes}`],
     env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` },
   });
   const all = cluster.endpoints.map((endpoint) => new Member(endpoint));
   const [first, last] = [all[0] as Member, all.at(-1) as Member];
+  if (MEMORY_MIB > 0) checkPeakMemory(cluster.members.map(({ pid }) => pid));
   const keys = await fill(first);
   expect(keys).toBeGreaterThan(QUOTA_BYTES / 80);
   await readEverything(last, keys);
@@ -160,7 +189,7 @@ test.each([1, 3])('%i full members serve or reject every request over all keys, 
   const watchers = [await first.watch(true), await last.watch(false)];
   await deleteEverything(last, keys);
   for (const seen of watchers) {
-    await expect.poll(() => seen.events, { timeout: 120_000 }).toBe(keys);
+    await expect.poll(() => seen.events, { timeout: 1PAGE_KEYS }).toBe(keys);
     expect(seen.revisions.size).toBe(2);
   }
   await expectEqualHashes(all);
