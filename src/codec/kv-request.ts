@@ -36,7 +36,7 @@ export const NESTED_TXNS_MAX = 1000;
 export interface CompactionOperation {
   readonly kind: 'compaction';
   readonly revision: number;
-  /** Answer only when the old revisions are removed from the disk. */
+  /** Respond only when the old revisions are removed from the disk. */
   readonly physical: boolean;
 }
 

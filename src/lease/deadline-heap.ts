@@ -1,8 +1,8 @@
 /**
- * Deadlines of numbered items, the earliest first: a binary heap that knows the place of each item, so that its
+ * Deadlines of numbered items, the earliest first: a binary heap that knows the slot of each item, so that its
  * deadline can be moved and removed.
  *
- *              1                 places  1 4 2 9 5
+ *              1                 slots   1 4 2 9 5
  *          4       2             the children of i are 2i+1 and 2i+2
  *        9   5
  *
@@ -11,14 +11,14 @@
 
 import { Rows } from './rows.ts';
 
-// The columns of a place.
+// The columns of a slot.
 const AT = 0;
 const ITEM = 1;
 
 export class DeadlineHeap {
   readonly #heap = new Rows(2);
-  /** For each item its place plus one; 0 if it has no deadline. */
-  readonly #places = new Rows(1);
+  /** For each item its slot plus one; 0 if it has no deadline. */
+  readonly #slots = new Rows(1);
   #size = 0;
 
   get size(): number {
@@ -37,46 +37,46 @@ export class DeadlineHeap {
 
   /** Adds a deadline, or moves it if it is there. Items are numbered from 0 on, with few gaps. */
   set(item: number, at: number): void {
-    this.#places.reach(item);
-    let place = this.#places.get(item, 0) - 1;
-    if (place < 0) {
-      place = this.#size++;
-      this.#heap.reach(place);
+    this.#slots.reach(item);
+    let slot = this.#slots.get(item, 0) - 1;
+    if (slot < 0) {
+      slot = this.#size++;
+      this.#heap.reach(slot);
     }
-    this.#settle(place, item, at);
+    this.#settle(slot, item, at);
   }
 
   /** Removes a deadline if it is there. */
   delete(item: number): void {
-    const place = item < this.#places.length ? this.#places.get(item, 0) - 1 : -1;
-    if (place < 0) return;
-    this.#places.set(item, 0, 0);
+    const slot = item < this.#slots.length ? this.#slots.get(item, 0) - 1 : -1;
+    if (slot < 0) return;
+    this.#slots.set(item, 0, 0);
     const last = --this.#size;
-    if (last !== place) this.#settle(place, this.#heap.get(last, ITEM), this.#heap.get(last, AT));
+    if (last !== slot) this.#settle(slot, this.#heap.get(last, ITEM), this.#heap.get(last, AT));
   }
 
-  /** Puts a deadline where it belongs, above or below this empty place. */
+  /** Puts a deadline where it belongs, above or below this empty slot. */
   #settle(empty: number, item: number, at: number): void {
     const heap = this.#heap;
-    let place = empty;
-    while (place > 0 && heap.get((place - 1) >> 1, AT) > at) place = this.#move((place - 1) >> 1, place);
-    for (let left = 2 * place + 1; left < this.#size; left = 2 * place + 1) {
+    let slot = empty;
+    while (slot > 0 && heap.get((slot - 1) >> 1, AT) > at) slot = this.#move((slot - 1) >> 1, slot);
+    for (let left = 2 * slot + 1; left < this.#size; left = 2 * slot + 1) {
       const child = left + 1 < this.#size && heap.get(left + 1, AT) < heap.get(left, AT) ? left + 1 : left;
       if (heap.get(child, AT) >= at) break;
-      place = this.#move(child, place);
+      slot = this.#move(child, slot);
     }
-    this.#put(place, item, at);
+    this.#put(slot, item, at);
   }
 
-  /** Returns the place that has become empty. */
+  /** Returns the slot that has become empty. */
   #move(from: number, to: number): number {
     this.#put(to, this.#heap.get(from, ITEM), this.#heap.get(from, AT));
     return from;
   }
 
-  #put(place: number, item: number, at: number): void {
-    this.#heap.set(place, AT, at);
-    this.#heap.set(place, ITEM, item);
-    this.#places.set(item, 0, place + 1);
+  #put(slot: number, item: number, at: number): void {
+    this.#heap.set(slot, AT, at);
+    this.#heap.set(slot, ITEM, item);
+    this.#slots.set(item, 0, slot + 1);
   }
 }

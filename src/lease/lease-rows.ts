@@ -1,6 +1,6 @@
 /**
  * A row of numbers for each of many leases. A million leases as objects would fill V8's heap, and its collections would
- * hold the event loop.
+ * block the event loop.
  */
 
 import { NO_ROW, RowIndex } from './row-index.ts';

@@ -16,7 +16,7 @@ export class LeasedKeys {
   readonly #byKey = new PageTree(ID_WORDS, () => IS_ALIVE);
   readonly #byLease = new PageTree(0, () => IS_ALIVE);
   readonly #entry = new PageKey();
-  /** The readings under way, of any lease. */
+  /** The readings in flight, of any lease. */
   readonly #readings = new Set<KeysReading>();
 
   /** The memory in use. */
@@ -44,7 +44,7 @@ export class LeasedKeys {
     setIdAt(words, at, id);
     this.#byLease.add(pageKeyOf(this.#entry, id, key));
     this.#byLease.changed(0, IS_ALIVE, 0);
-    this.#tell(id, key, false);
+    this.#notifyReadings(id, key, false);
   }
 
   /** Does nothing if the key has no lease. */
@@ -71,8 +71,8 @@ export class LeasedKeys {
     const keys: Key[] = [];
     if (from >= KEY_INFINITY) return keys;
     const prefix = keyOfId(id);
-    this.#byLease.visit(prefix + from, prefixEnd(prefix), (place) => {
-      place.readKey(this.#entry);
+    this.#byLease.visit(prefix + from, prefixEnd(prefix), (cursor) => {
+      cursor.readKey(this.#entry);
       return keys.push(this.#entry.toKey(ID_BYTES)) < max;
     });
     return keys;
@@ -114,10 +114,10 @@ export class LeasedKeys {
 
   #leave(key: Key, id: bigint): void {
     if (this.#byLease.find(pageKeyOf(this.#entry, id, key))) this.#byLease.removeFound();
-    this.#tell(id, key, true);
+    this.#notifyReadings(id, key, true);
   }
 
-  #tell(id: bigint, key: Key, wasAttached: boolean): void {
+  #notifyReadings(id: bigint, key: Key, wasAttached: boolean): void {
     if (this.#readings.size === 0) return;
     for (const reading of this.#readings) if (reading.id === id) reading.changed(key, wasAttached);
   }

@@ -29,11 +29,11 @@ export interface Lease {
    * left.
    */
   readonly remainingTtl: number;
-  /** The index of the entry that granted it, which tells it from a later lease with the same id. 0 if unknown. */
+  /** The index of the entry that granted it, which distinguishes it from a later lease with the same id. 0 if unknown. */
   readonly grantedAt: number;
 }
 
-// The columns of a lease. GRANT is its place in the order of grants.
+// The columns of a lease. GRANT is its position in the order of grants.
 const TTL = 0;
 const REMAINING_TTL = 1;
 const GRANTED_AT = 2;
@@ -167,7 +167,7 @@ export class Leases {
     };
   }
 
-  /** The first place in the order of grants that has so many leases before it. */
+  /** The first position in the order of grants that has so many leases before it. */
   #grantAfter(few: number): number {
     let low = 0;
     for (let high = few === 0 ? 0 : this.#grants; low < high; ) {

@@ -11,7 +11,7 @@
  *
  * - Time is that of lease-time.ts.
  * - Only a member that has applied everything of earlier terms is promoted, and a majority confirms each renewal after
- *   it was asked for (node/lease/lease-keeper.ts). So everything that an earlier leader promised was promised before
+ *   it was requested (node/lease/lease-keeper.ts). So everything that an earlier leader promised was promised before
  *   this one began to count.
  * - A lease whose revocation was proposed is renewed only if that proposal has certainly failed.
  * - Before a lease with a checkpoint is renewed, the checkpoint is taken back. Otherwise the next leader would count
@@ -81,7 +81,7 @@ export class Lessor {
       const { value: lease, done } = this.#promoting.next();
       if (done === true) this.#promoting = undefined;
       else if (this.#timed.find(lease.id) === NO_ROW)
-        this.#begin(lease, this.#spread.place(now + this.#extensionMs + leftMs(lease)), now);
+        this.#begin(lease, this.#spread.schedule(now + this.#extensionMs + leftMs(lease)), now);
     }
     return this.#promoting === undefined;
   }
@@ -100,7 +100,7 @@ export class Lessor {
     if (row !== NO_ROW) this.#clearDeadlines(row);
   }
 
-  /** Starts the lease's TTL again. Only for a member that was the leader after the renewal was asked for. */
+  /** Starts the lease's TTL again. Only for a member that was the leader after the renewal was requested. */
   renew(id: bigint, nowMs: number): Renewal {
     const now = this.#time.at(nowMs);
     const lease = this.#leases.get(id);
@@ -236,7 +236,7 @@ class Spread {
     this.#max = max;
   }
 
-  place(atMs: number): number {
+  schedule(atMs: number): number {
     const wanted = Math.floor(atMs / 1000);
     const second = this.#free(wanted);
     this.#counts.set(second, (this.#counts.get(second) ?? 0) + 1);

@@ -1,6 +1,6 @@
 /** Numbered rows of numbers, in a few large arrays outside of V8's heap. Growing copies no large array. */
 
-import { makeRoom } from '../tree/index.ts';
+import { allocateItem } from '../tree/index.ts';
 import { idAt, setIdAt } from './id-bytes.ts';
 
 const CHUNK_BITS = 13;
@@ -27,7 +27,7 @@ export class Rows {
   /** Adds rows of zeros until this one exists. */
   reach(row: number): void {
     for (; this.#length <= row; this.#length++) {
-      makeRoom(this.#words, this.#length, NUMBER_WORDS * this.#columns, CHUNK_ROWS);
+      allocateItem(this.#words, this.#length, NUMBER_WORDS * this.#columns, CHUNK_ROWS);
       const chunk = this.#length >>> CHUNK_BITS;
       const words = this.#words[chunk] as Uint32Array;
       if (this.#numbers[chunk]?.byteLength !== words.byteLength) this.#numbers[chunk] = new Float64Array(words.buffer);

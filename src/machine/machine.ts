@@ -2,11 +2,11 @@
  * The replicated state machine: every member carries out every entry of the log with it, in order (Ongaro, section
  * 3.2).
  *
- *     entry -> request -> apply -> the result, for the client that asked
+ *     entry -> request -> apply -> the result, for the client
  *                            \---> events, for the watchers
  *                            \---> writes, in the backend's open batch
  *
- * It depends on the entries alone: the same entries give the same state, the same answers and the same bytes on every
+ * It depends on the entries alone: the same entries give the same state, the same results and the same bytes on every
  * member. So a request is rejected here by state that came from the log. A rejection is a result, not an exception: it
  * changes nothing, and it is the same everywhere.
  */
@@ -79,7 +79,7 @@ export type MachineResult =
   | LeaseResult
   | AuthResult;
 
-/** Users, roles or permissions are as was asked. */
+/** Users, roles or permissions have been changed. */
 export interface AuthResult {
   readonly kind: 'auth';
   readonly revision: number;
@@ -134,7 +134,7 @@ export class Machine {
     return this.#alarms.list();
   }
 
-  /** Whether the request may take longer than a turn of the event loop allows. If so, use applySteps. */
+  /** Whether the request may block the event loop for too long. If so, use applySteps. */
   isLong(request: MachineRequest): boolean {
     if (request.kind === 'deleteRange' || request.kind === 'txn') return this.store.isLong(request);
     if (request.kind === 'leaseRevoke') return this.leases.keysOf(request.id).size > KEYS_PER_STEP;
@@ -291,7 +291,7 @@ export class Machine {
         ? this.#alarms.activate(alarm, this.membership.get(memberId) !== undefined)
         : this.#alarms.deactivate(alarm);
     if (changed) this.#state.putState(ALARMS_STATE, this.#alarms.encode());
-    // Raising an alarm answers with it, even if it was on. Disarming one that was off answers with nothing.
+    // Raising an alarm returns it, even if it was on. Disarming one that was off returns nothing.
     return { kind: 'alarm', alarms: changed || action === 'activate' ? [alarm] : [], revision };
   }
 }

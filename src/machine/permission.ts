@@ -46,7 +46,7 @@ export function checkRequest(auth: AuthStore, author: Author, request: MachineRe
     case 'configuration':
     case 'memberAttributes':
     case 'memberUpdate':
-      // Members propose these themselves. Clients that ask a member to do so are checked before.
+      // Members propose these themselves. The client requests that cause them are checked before.
       return undefined;
     default:
       return unreachable(request);

@@ -6,7 +6,7 @@
 import { type Operation, type PutOperation, type TxnOperation } from '../mvcc/index.ts';
 import type { MachineRequest } from './request.ts';
 
-/** The frame of a record, its place in the index, and so on. */
+/** The frame of a record, its entry in the index, and so on. */
 const PUT_OVERHEAD_BYTES = 256;
 /** A lease, by itself. */
 const LEASE_BYTES = 64;

@@ -8,9 +8,9 @@ export interface Event {
   /** The revision of the change, and the operation's number in it. */
   readonly main: number;
   readonly sub: number;
-  /** mvccpb.KeyValue: after a put the whole pair, after a delete only key and mod_revision. */
+  /** mvccpb.KeyValue: after a put the whole key-value, after a delete only key and mod_revision. */
   readonly kv: Bytes;
-  /** Whether the put created the key. Such an event has no previous pair. */
+  /** Whether the put created the key. Such an event has no previous value. */
   readonly isCreate: boolean;
 }
 
@@ -70,7 +70,7 @@ export interface History {
   /** The number of operations of a revision. It has no more events than that. */
   operationsOf(main: number): number;
   /**
-   * The encoded pair that `event` replaced or deleted; undefined if it created the key, or if the pair was compacted.
+   * The encoded KeyValue that `event` replaced or deleted; undefined if it created the key, or if that was compacted.
    */
   previousOf(event: Event): Bytes | undefined;
   /** `main` must not be below the compact revision. */

@@ -7,7 +7,7 @@ import type { StoreState } from './state.ts';
 
 const NO_EVENTS: readonly Event[] = [];
 
-/** The number of operations in a revision. Only a number above one tells that the revision exists. */
+/** The number of operations in a revision. Only a number above one proves that the revision exists. */
 export function operationsOf(state: StoreState, main: number): number {
   return state.operationCounts.get(main);
 }
@@ -49,8 +49,8 @@ function eventOf(record: Bytes, main: number, sub: number): Event {
 }
 
 /**
- * The pair as it was before the revision of `event`. If a transaction put a key several times, all its events have the
- * pair from before the transaction; if it created the key, none has one. etcd does the same.
+ * The key-value as it was before the revision of `event`. If a transaction put a key several times, all its events have the
+ * one from before the transaction; if it created the key, none has one. etcd does the same.
  */
 export function previousOf(state: StoreState, event: Event): Bytes | undefined {
   return event.main - 1 < state.compactRevision ? undefined : readPrevious(state, event);

@@ -1,9 +1,9 @@
 /**
  * Which revisions changed which key, in order, and nothing of what they wrote.
  *
- * The life of a key is a run of generations. A generation begins with the put that creates the key, goes on with the
+ * The life of a key is a run of generations. A generation begins with the put that creates the key, continues with the
  * puts that change it, and ends with a tombstone, the revision that deleted it. A revision is written main.sub: the
- * transaction and the place in it.
+ * transaction and the operation's number in it.
  *
  *     put, put, delete, put           2.0 v1   3.0 v2   4.0 tombstone  |  5.0 v1
  *
@@ -11,11 +11,11 @@
  *     get(3)  3.0, created at 2, v2       get(9)  5.0, created at 5, v1
  *
  * Compaction at c forgets what no read at c or later can see: of the revisions up to c only the last is left, and that
- * one only if it is a put, or a tombstone exactly at c, which a watch that starts at c must still hear of.
+ * one only if it is a put, or a tombstone exactly at c, which a watch that starts at c must still receive.
  *
  *     compact(2)  2.0 v1   3.0 v2   4.0 tombstone  |  5.0 v1          get(2) needs 2.0
  *     compact(3)           3.0 v2   4.0 tombstone  |  5.0 v1
- *     compact(4)                    4.0 tombstone  |  5.0 v1          a watch from 4 hears of the delete
+ *     compact(4)                    4.0 tombstone  |  5.0 v1          a watch from 4 receives the delete
  *     compact(5)                                      5.0 v1
  *
  * All of it is outside of V8's heap: the keys with their newest revisions in pages (tree/page-tree.ts), the revisions
@@ -24,7 +24,7 @@
  */
 
 import { assert, InvariantError, type Key } from '../base/index.ts';
-import { HAS_PAST, IS_ALIVE, type PageCount, type PageKey, PageTree, type Place } from '../tree/index.ts';
+import { HAS_PAST, IS_ALIVE, type PageCount, type PageKey, PageTree, type KeyCursor } from '../tree/index.ts';
 import { RevisionChains } from './revision-chains.ts';
 import {
   createRevisionAt,
@@ -56,7 +56,7 @@ const LOOK_COST = 1 / 16;
  * Called for each revision that is dropped. `deleted` is given with a tombstone after which nothing is left of what was
  * before it.
  */
-export type DropVisitor = (main: number, sub: number, deleted?: Pick<Place, 'key'>) => void;
+export type DropVisitor = (main: number, sub: number, deleted?: Pick<KeyCursor, 'key'>) => void;
 
 export class KeyIndex {
   readonly #tree = new PageTree(REVISION_NUMBERS, traitsAt);
@@ -153,13 +153,13 @@ export class KeyIndex {
   }
 
   /**
-   * Shows `visitor` the keys with from <= key < end in ascending order, until it answers false. No key may be added or
-   * forgotten meanwhile. To go on after `key` later: visit from `key + '\0'`, the least key greater than it.
+   * Shows `visitor` the keys with from <= key < end in ascending order, until it returns false. No key may be added or
+   * forgotten meanwhile. To continue after `key` later: visit from `key + '\0'`, the least key greater than it.
    */
   visit(from: Key, end: Key, visitor: (entry: KeyEntry) => boolean): void {
     const entry = new KeyEntry(this.#chains);
-    this.#tree.visit(from, end, (place) => {
-      entry.place = place;
+    this.#tree.visit(from, end, (cursor) => {
+      entry.cursor = cursor;
       return visitor(entry);
     });
   }
@@ -206,7 +206,7 @@ export class KeyIndex {
   /**
    * Forgets what a compaction at `revision` makes unreachable, from the key `from` on, calling `drop` for each. Drops
    * about `max` revisions, or fewer if it has looked at many keys: a key with a long history takes several calls.
-   * Returns where to go on, undefined at the end.
+   * Returns where to continue, undefined at the end.
    */
   compact(from: Key, revision: number, max: number, drop: DropVisitor): Key | undefined {
     let left = max;
@@ -215,27 +215,27 @@ export class KeyIndex {
       this.#leaving = 0;
       this.#leavingAt = revision;
     }
-    this.#tree.sweep(from, (place) => {
+    this.#tree.sweep(from, (cursor) => {
       if (left <= 0) {
-        next = place.key;
+        next = cursor.key;
         return 'stop';
       }
       const dropsMax = Math.ceil(left);
-      const dropped = compact(this.#chains, place, revision, dropsMax, drop);
+      const dropped = compact(this.#chains, cursor, revision, dropsMax, drop);
       left -= Math.max(dropped, LOOK_COST);
-      if (mainAt(place.words, place.at) === 0) return 'remove';
+      if (mainAt(cursor.words, cursor.at) === 0) return 'remove';
       // The limit was reached, so there may be more of this key.
       if (dropped < dropsMax) {
-        if (mainAt(place.words, place.at) === revision && !isPutAt(place.words, place.at)) this.#leaving++;
+        if (mainAt(cursor.words, cursor.at) === revision && !isPutAt(cursor.words, cursor.at)) this.#leaving++;
         return 'keep';
       }
-      next = place.key;
+      next = cursor.key;
       return 'stop';
     });
     return next;
   }
 
-  /** Checks that every key is in its place. For tests. */
+  /** Checks that every key is in the right page. For tests. */
   check(): void {
     this.#tree.check();
   }
@@ -255,7 +255,7 @@ export class KeyIndex {
 /** A key that is being visited. Valid until the visitor returns. */
 export class KeyEntry {
   readonly #chains: RevisionChains;
-  place: Place | undefined = undefined;
+  cursor: KeyCursor | undefined = undefined;
 
   constructor(chains: RevisionChains) {
     this.#chains = chains;
@@ -271,7 +271,7 @@ export class KeyEntry {
 
   /**
    * Reads all revisions into `into`, newest first, tombstones included: main, sub, createRevision and version of each.
-   * Returns how many numbers that are; 0 if there is no room for all. KeyIndex.history reads such a key in parts.
+   * Returns how many numbers that are; 0 if there is no space for all. KeyIndex.history reads such a key in parts.
    */
   readRevisions(into: Float64Array): number {
     const chains = this.#chains;
@@ -294,17 +294,17 @@ export class KeyEntry {
 
   /** Adds a delete at main.sub, which must be later than all revisions of the key. The key must exist. */
   tombstone(main: number, sub: number): void {
-    const place = this.#at();
-    const { words, at } = place;
+    const cursor = this.#at();
+    const { words, at } = cursor;
     assert(isPutAt(words, at), () => `a tombstone at ${main}.${sub} for a key that is not there`);
     const before = traitsAt(words, at);
     replace(this.#chains, words, at, main, sub);
     writeRevision(words, at, main, sub, 0, 0);
-    place.changed(before, traitsAt(words, at), main);
+    cursor.changed(before, traitsAt(words, at), main);
   }
 
-  #at(): Place {
-    return this.place as Place;
+  #at(): KeyCursor {
+    return this.cursor as KeyCursor;
   }
 }
 
@@ -318,8 +318,8 @@ function traitsAt(words: Uint32Array, at: number): number {
  * Drops at most `dropsMax` revisions of a key and returns how many. Fewer than `dropsMax` mean that nothing is left to
  * drop. If all revisions went, the key's main is 0.
  */
-function compact(chains: RevisionChains, place: Place, revision: number, dropsMax: number, drop: DropVisitor): number {
-  const { words, at } = place;
+function compact(chains: RevisionChains, cursor: KeyCursor, revision: number, dropsMax: number, drop: DropVisitor): number {
+  const { words, at } = cursor;
   // The newest revision up to `revision` is the last that can go. It goes last, or a crash in between could bring a
   // deleted key back.
   let [lastWords, lastAt] = [words, at];
@@ -334,7 +334,7 @@ function compact(chains: RevisionChains, place: Place, revision: number, dropsMa
   }
   const dropped = chains.cut(lastWords, lastAt, revision, dropsMax, drop);
   if (dropped === dropsMax || isPutAt(lastWords, lastAt) || mainAt(lastWords, lastAt) === revision) return dropped;
-  const dropTombstone = (main: number, sub: number): void => drop(main, sub, place);
+  const dropTombstone = (main: number, sub: number): void => drop(main, sub, cursor);
   if (isNewestLater) return dropped + chains.cut(nextWords, nextAt, revision, 1, dropTombstone);
   dropTombstone(mainAt(words, at), subAt(words, at));
   writeRevision(words, at, 0, 0, 0, 0);

@@ -1,7 +1,7 @@
 /**
  * mvccpb.KeyValue, encoded once.
  *
- * A pair is encoded when it is written. The same bytes are stored, returned by ranges and sent in events. Only a sort,
+ * A key-value is encoded when it is written. The same bytes are stored, returned by ranges and sent in events. Only a sort,
  * a filter or a comparison decodes the few fields that it needs.
  */
 
@@ -113,7 +113,7 @@ export function encodeKeyValue(kv: KeyValue): Bytes {
   return bytes;
 }
 
-/** Encodes a pair without value and lease, as encodeKeyValue would. It makes no string of the key. */
+/** Encodes a KeyValue without value and lease, as encodeKeyValue would. It makes no string of the key. */
 export function encodeKeyOnly(key: PageKey, { createRevision, main, version }: KeyRevision): Bytes {
   const keyBytes = key.length + key.tail.length;
   const numbersBytes = numberSize(createRevision) + numberSize(main) + numberSize(version);

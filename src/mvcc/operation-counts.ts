@@ -21,7 +21,7 @@ interface Chunk {
 export class OperationCounts {
   /** All chunks but the last are full. */
   #chunks: Chunk[] = [];
-  /** Places counted over all chunks: that of the oldest revision, and that of the next one to come. */
+  /** Indexes counted over all chunks: that of the oldest revision, and that of the next one to come. */
   #begin = 0;
   #end = 0;
 
@@ -41,7 +41,7 @@ export class OperationCounts {
   }
 
   /**
-   * Calls `visitor` for the revisions from `from` on, in order, until it answers false. Returns the revision to go on
+   * Calls `visitor` for the revisions from `from` on, in order, until it returns false. Returns the revision to continue
    * from, or undefined at the end.
    */
   visit(from: number, visitor: (main: number, count: number) => boolean): number | undefined {
@@ -82,7 +82,7 @@ export class OperationCounts {
     return count;
   }
 
-  /** The place of the first revision that is not before `main`. */
+  /** The index of the first revision that is not before `main`. */
   #placeOf(main: number): number {
     let low = this.#begin;
     let high = this.#end;

@@ -12,7 +12,7 @@
  * the revision that it leads to, and nothing reads at a compacted revision.
  */
 
-import { makeRoom } from '../tree/index.ts';
+import { allocateItem } from '../tree/index.ts';
 import { mainAt, olderAt, REVISION_NUMBERS, setOlderAt, subAt } from './revision-numbers.ts';
 
 /** After the numbers of the revision: the second link, and the main of the revision that it leads to. */
@@ -120,7 +120,7 @@ export class RevisionChains {
       this.#freeCount--;
       return link;
     }
-    makeRoom(this.#chunks, this.#count, LINK_WORDS, CHUNK_LINKS);
+    allocateItem(this.#chunks, this.#count, LINK_WORDS, CHUNK_LINKS);
     return this.#count++;
   }
 

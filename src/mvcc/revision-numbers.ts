@@ -10,7 +10,7 @@
 
 import { assert } from '../base/index.ts';
 
-/** A put of a key: main.sub is the place of its record. */
+/** A put of a key: main.sub is the position of its record. */
 export interface KeyRevision {
   readonly main: number;
   readonly sub: number;

@@ -12,7 +12,7 @@ import type { KeyRevision } from './revision-numbers.ts';
 import { BYTES_PER_KEY, KEYS_PER_STEP } from './steps.ts';
 
 /**
- * The store's port to the leases: which key is attached to which lease. `lease` implements it. It is told of every put
+ * The store's port to the leases: which key is attached to which lease. `lease` implements it. It is notified of every put
  * and delete, and at the start of what the records say.
  */
 export interface LeaseBook {
@@ -88,7 +88,7 @@ export class StoreState {
   }
 
   /**
-   * The revision to read at, if `revision` (0 or less for the newest) was asked for and `newest` is the newest that can
+   * The revision to read at, if `revision` (0 or less for the newest) was requested and `newest` is the newest that can
    * be seen. Throws RequestError futureRevision, compacted.
    */
   revisionToRead(revision: number, newest: number): number {

@@ -1,6 +1,6 @@
 /**
  * Takes over a revision as another store has made it, with its number, versions, create revisions and leases. So a copy
- * that is given all revisions of a store in order gives the same answers as that store.
+ * that is given all revisions of a store in order gives the same responses as that store.
  *
  *     the other store    txn { put a, delete b } -> 8          taken: 8.0 put a (created 3, version 5), 8.1 delete b
  *
@@ -15,14 +15,14 @@ import type { StoreState } from './state.ts';
 import { KEYS_PER_STEP, type Steps } from './steps.ts';
 
 /** A version of 0 is a delete, of which only the key is used. */
-export function* takeRevisionSteps(state: StoreState, main: number, pairs: Iterable<KeyValue>): Steps<RevisionEvents> {
+export function* takeRevisionSteps(state: StoreState, main: number, changes: Iterable<KeyValue>): Steps<RevisionEvents> {
   assert(!state.writing, 'one write at a time');
   assert(main > state.currentRevision, () => `revision ${main} after ${state.currentRevision}`);
   state.writing = true;
   const events = new EventCollector();
-  for (const pair of pairs) {
+  for (const change of changes) {
     if (events.count > 0 && events.count % KEYS_PER_STEP === 0) yield;
-    events.add(takeChange(state, main, events.count, pair));
+    events.add(takeChange(state, main, events.count, change));
   }
   state.writing = false;
   state.currentRevision = main;
@@ -31,11 +31,11 @@ export function* takeRevisionSteps(state: StoreState, main: number, pairs: Itera
   return events.events;
 }
 
-function takeChange(state: StoreState, main: number, sub: number, pair: KeyValue): Event {
+function takeChange(state: StoreState, main: number, sub: number, change: KeyValue): Event {
   const { backend, counters, index, leases } = state;
-  const { key, version, lease, value } = pair;
+  const { key, version, lease, value } = change;
   const isPut = version > 0;
-  const createRevision = isPut ? pair.createRevision : 0;
+  const createRevision = isPut ? change.createRevision : 0;
   index.append(key, main, sub, createRevision, version);
   if (!isPut) {
     counters.deletes++;

@@ -47,7 +47,7 @@ export class WriteTxn {
     return this.#events.count > 0 ? this.#main : this.#main - 1;
   }
 
-  /** Puts the pair. Checked before: the lease exists, and with ignoreValue or ignoreLease the key does. */
+  /** Puts the key. Checked before: the lease exists, and with ignoreValue or ignoreLease the key does. */
   put(operation: PutOperation): PutResult {
     const { key, prevKv, ignoreValue, ignoreLease } = operation;
     const { backend, index, counters, leases } = this.#state;
@@ -108,7 +108,7 @@ export class WriteTxn {
     if (replaced !== undefined) this.#deleted(key);
   }
 
-  /** Deletes as many keys as the step has room for. Returns the first key that it has not looked at. */
+  /** Deletes as many keys as the step allows. Returns the first key that it has not looked at. */
   #deleteSome(from: Key, end: Key): Key | undefined {
     let next: Key | undefined;
     this.#state.index.visit(from, end, (entry) => {

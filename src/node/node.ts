@@ -351,7 +351,7 @@ export class Node implements Member, LogOwner {
   }
 
   propose(proposal: Proposal): Promise<Outcome> {
-    const isFull = this.#memoryQuota.refuses(proposal) || this.#quota.refuses(proposal);
+    const isFull = this.#memoryQuota.rejects(proposal) || this.#quota.rejects(proposal);
     return isFull ? Promise.reject(new RequestError('noSpace')) : this.#proposer.propose(proposal);
   }
 

@@ -1,4 +1,4 @@
-/** Long answers are encoded in slices, between which other work runs. */
+/** Long responses are encoded in slices, between which other work runs. */
 
 import type { Clock } from '../base/index.ts';
 import { Slices } from '../node/index.ts';

@@ -1,6 +1,6 @@
 /**
  * etcdserverpb.Lease. Grants and revocations go through the log. Only the leader knows the remaining time of a lease;
- * other members ask it.
+ * other members forward the request to it.
  */
 
 import { type Bytes, type Key, STEP_RECORDS, type Steps } from '../base/index.ts';
@@ -45,8 +45,8 @@ export function leaseMethods(options: LeaseOptions): readonly (readonly [string,
 }
 
 async function leaseGrant({ callers, member }: LeaseOptions, request: Bytes, call: CallContext): Promise<Message> {
-  const asked = decodeLeaseGrant(request);
-  const { id, ttl, revision } = await member.leases.grant(asked.id, asked.ttl, callers.of(call), call);
+  const wanted = decodeLeaseGrant(request);
+  const { id, ttl, revision } = await member.leases.grant(wanted.id, wanted.ttl, callers.of(call), call);
   return encodeLeaseResponse(headerOf(member, revision), id, ttl);
 }
 
@@ -83,7 +83,7 @@ async function leaseTimeToLive(options: LeaseOptions, request: Bytes, call: Call
     }
     return [joined(writer.finish())];
   };
-  const remedy = 'ask for the time to live without the keys';
+  const remedy = 'request the time to live without the keys';
   return await respond({ budget: member.reads.budget, clock }, call, { write, remedy });
 }
 

@@ -50,7 +50,7 @@ export function rangeStream(options: RangeStreamOptions): ServerStreamHandler {
   };
 }
 
-/** Rejects an order that is asked for by name, and bounds on revisions, as etcd does. */
+/** Rejects an order that is requested explicitly, and bounds on revisions, as etcd does. */
 function rejectUnsupported(operation: RangeOperation): void {
   const { sortOrder, sortTarget, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = operation;
   const isSorted = sortOrder === 'descend' || (sortOrder === 'ascend' && sortTarget !== 'key');

@@ -1,5 +1,5 @@
 /**
- * Many small items of one size in a few large arrays of numbers. Room is added an array at a time, and no item ever
+ * Many small items of one size in a few large arrays of numbers. Capacity is added an array at a time, and no item ever
  * moves. Only the first array grows by doubling, so that a small index stays small.
  */
 
@@ -7,10 +7,10 @@
 const CHUNK_PART = 64;
 
 /**
- * Makes room for item number `item`, of `itemWords` numbers; `chunkItems` items go into one array. All items before it
- * must have room.
+ * Allocates space for item number `item`, of `itemWords` numbers; `chunkItems` items go into one array. All items before it
+ * must have theirs.
  */
-export function makeRoom(chunks: Uint32Array[], item: number, itemWords: number, chunkItems: number): void {
+export function allocateItem(chunks: Uint32Array[], item: number, itemWords: number, chunkItems: number): void {
   const words = itemWords * chunkItems;
   const [first] = chunks;
   if (first === undefined) {

@@ -3,6 +3,6 @@
 export * from './chunk.ts';
 export type { PageCount } from './page-count.ts';
 export { commonLength, KEY_BYTES_SHORT, PageKey } from './page-key.ts';
-export type { Place } from './page-place.ts';
+export type { KeyCursor } from './key-cursor.ts';
 export { HAS_PAST, IS_ALIVE } from './page-sums.ts';
 export { PageTree } from './page-tree.ts';

@@ -12,7 +12,7 @@ import type { Pages } from './pages.ts';
 /** Whether the key with these numbers was alive. */
 export type WasAlive = (words: Uint32Array, at: number) => boolean;
 
-/** The range of the count that is under way. */
+/** The range of the count that is running. */
 const FROM = new PageKey();
 const END = new PageKey();
 
@@ -24,12 +24,12 @@ export class PageCount {
   readonly #wasAlive: WasAlive;
   /** The keys that were alive. */
   count = 0;
-  /** Where to go on; undefined at the end. */
+  /** Where to continue; undefined at the end. */
   next: Key | undefined;
   /** How many more keys and pages can be looked at. */
   left: number;
 
-  /** Counts what was alive at `revision`. `wasAlive` tells it of a key that may have changed since. */
+  /** Counts what was alive at `revision`. `wasAlive` decides that for a key that may have changed since. */
   constructor(leaves: Pages, inner: Pages, sums: PageSums, revision: number, max: number, wasAlive: WasAlive) {
     this.#leaves = leaves;
     this.#inner = inner;

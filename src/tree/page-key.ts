@@ -4,7 +4,7 @@
  *     'key-000017'             bytes  k e y - 0 0 0 0 1 7 . . . .       four zeros follow, for headAt
  *     a key of 300 bytes       bytes  the first 256                     tail  the other 44
  *
- * Pages have room for short keys only. The rest of a long key is in Tails. It is rarely needed, because two keys nearly
+ * Pages have space for short keys only. The rest of a long key is in Tails. It is rarely needed, because two keys nearly
  * always differ before.
  */
 
@@ -13,7 +13,7 @@ import { type Bytes, bytesOf, copyBytes, EMPTY_BYTES, type Key, keyOf, present }
 /** Bytes of a key that are stored in a page. A key of this length or more has a tail, which may be empty. */
 export const KEY_BYTES_SHORT = 256;
 
-/** What a tail costs beside its bytes: an array object and a place in a map. */
+/** What a tail costs beside its bytes: an array object and an entry in a map. */
 const TAIL_OVERHEAD_BYTES = 250;
 
 export class PageKey {

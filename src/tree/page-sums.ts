@@ -14,7 +14,7 @@
 
 import type { Pages } from './pages.ts';
 
-// The places of the numbers in a page's header.
+// The offsets of the numbers in a page's header.
 const PARENT = 0;
 const ALIVE = 1;
 const PASTS = 2;
@@ -86,7 +86,7 @@ export class PageSums {
         words[at + NEWEST] = low;
         words[at + NEWEST_HIGH] = high;
       } else if (alive === 0 && pasts === 0) {
-        // The pages above have heard of this revision.
+        // The pages above already have this revision.
         return;
       }
       words[at + ALIVE] = (words[at + ALIVE] as number) + alive;

@@ -6,15 +6,15 @@
  *                    |      \            \             the link's child has the keys before the first
  *     leaves      [b d f g]->[k m p]---->[t u z]       all numbers are here; the link of a leaf is the next leaf
  *
- * A leaf has room for 60 to 90 usual keys, an inner page for 150 to 250. Ten million keys make a tree of four levels,
- * and nearly always only the last of them is not in the processor's cache.
+ * A leaf has space for 60 to 90 usual keys, an inner page for 150 to 250. Ten million keys make a tree of four levels,
+ * and nearly always only the last of them is not in the CPU's cache.
  *
  * Separators are as short as possible: between 'key-17' and 'key-21' it is 'key-2'.
  *
  * Each page knows what is below it (page-sums.ts): a count looks at few keys, and a sweep only at pages where something
  * may be removed.
  *
- * Nothing keeps a place in the tree. An iteration that was interrupted goes on from the key that it had reached,
+ * Nothing keeps a position in the tree. An iteration that was interrupted continues from the key that it had reached,
  * whatever has happened to the tree since.
  */
 
@@ -22,7 +22,7 @@ import { assert, KEY_INFINITY, type Key } from '../base/index.ts';
 import { childFor, childOf, childrenOf } from './inner-page.ts';
 import { PageCount, type WasAlive } from './page-count.ts';
 import { commonLength, PageKey, Tails } from './page-key.ts';
-import { type Place, PlaceInLeaf } from './page-place.ts';
+import { type KeyCursor, LeafCursor } from './key-cursor.ts';
 import { HAS_PAST, IS_ALIVE, PageSums, type TraitsOf } from './page-sums.ts';
 import { Pages } from './pages.ts';
 
@@ -59,7 +59,7 @@ export class PageTree {
   #leaf = 0;
   #slot = 0;
 
-  /** Each key has `numbers` numbers of 32 bits, which tell its traits. */
+  /** Each key has `numbers` numbers of 32 bits, which determine its traits. */
   constructor(numbers: number, traitsOf: TraitsOf) {
     this.#leaves = new Pages(numbers, this.#tails);
     this.#sums = new PageSums(this.#leaves, this.#inner, traitsOf);
@@ -151,30 +151,30 @@ export class PageTree {
   }
 
   /**
-   * Shows `visitor` the keys with from <= key < end in ascending order, until it answers false. Meanwhile no key may be
-   * added or removed; numbers may change. To go on after `key` later: visit from `key + '\0'`, the least key greater
+   * Shows `visitor` the keys with from <= key < end in ascending order, until it returns false. Meanwhile no key may be
+   * added or removed; numbers may change. To continue after `key` later: visit from `key + '\0'`, the least key greater
    * than it.
    */
-  visit(from: Key, end: Key, visitor: (place: Place) => boolean): void {
+  visit(from: Key, end: Key, visitor: (cursor: KeyCursor) => boolean): void {
     if (from >= end) return;
     const leaves = this.#leaves;
     const lastLeaf = end === KEY_INFINITY ? 0 : this.#descend(this.#pageKey(end));
     const lastStop = lastLeaf === 0 ? 0 : leaves.find(lastLeaf, this.#key);
     let leaf = this.#descend(this.#pageKey(from));
     let slot = leaves.find(leaf, this.#key);
-    const place = new PlaceInLeaf(leaves, this.#sums);
+    const cursor = new LeafCursor(leaves, this.#sums);
     for (; leaf !== 0; leaf = leaves.linkOf(leaf), slot = 0) {
       const stop = leaf === lastLeaf ? lastStop : leaves.countOf(leaf);
       for (; slot < stop; slot++) {
-        place.move(leaf, slot);
-        if (!visitor(place)) return;
+        cursor.move(leaf, slot);
+        if (!visitor(cursor)) return;
       }
       if (leaf === lastLeaf) return;
     }
   }
 
   /**
-   * Counts the keys with from <= key < end that were alive at `revision`. `wasAlive` tells it of a key that may have
+   * Counts the keys with from <= key < end that were alive at `revision`. `wasAlive` decides that for a key that may have
    * changed since. Ends when it has looked at about `max` keys and pages.
    */
   count(from: Key, end: Key, revision: number, max: number, wasAlive: WasAlive): PageCount {
@@ -189,13 +189,13 @@ export class PageTree {
   }
 
   /**
-   * Shows `visitor` the keys from `from` on in ascending order, and removes those for which it answers 'remove', until
-   * it answers 'stop'. Leaves out pages in which no key has a past.
+   * Shows `visitor` the keys from `from` on in ascending order, and removes those for which it returns 'remove', until
+   * it returns 'stop'. Leaves out pages in which no key has a past.
    */
-  sweep(from: Key, visitor: (place: Place) => 'keep' | 'remove' | 'stop'): void {
+  sweep(from: Key, visitor: (cursor: KeyCursor) => 'keep' | 'remove' | 'stop'): void {
     this.#end = 0;
     const leaves = this.#leaves;
-    const place = new PlaceInLeaf(leaves, this.#sums);
+    const cursor = new LeafCursor(leaves, this.#sums);
     const next = new PageKey();
     next.set(from);
     for (let isOver = false; !isOver; ) {
@@ -204,10 +204,10 @@ export class PageTree {
       let slot = leaves.find(leaf, next);
       isOver = !this.#readEnd(next);
       while (slot < leaves.countOf(leaf)) {
-        place.move(leaf, slot);
-        const before = this.#traitsOf(place.words, place.at);
-        const wanted = visitor(place);
-        place.changed(before, wanted === 'remove' ? 0 : this.#traitsOf(place.words, place.at), 0);
+        cursor.move(leaf, slot);
+        const before = this.#traitsOf(cursor.words, cursor.at);
+        const wanted = visitor(cursor);
+        cursor.changed(before, wanted === 'remove' ? 0 : this.#traitsOf(cursor.words, cursor.at), 0);
         if (wanted === 'stop') {
           isOver = true;
           break;
@@ -222,7 +222,7 @@ export class PageTree {
     }
   }
 
-  /** Checks that every key is in its order and place, and what the pages know of them. For tests. */
+  /** Checks that every key is in order and in the right page, and what the pages know of them. For tests. */
   check(): void {
     let count = 0;
     let alive = 0;
@@ -296,8 +296,8 @@ export class PageTree {
   }
 
   /**
-   * Makes room for a key at `slot` of a leaf. The leaf is split in halves; a leaf that grows at its end keeps most of
-   * its keys, because keys that arrive in order would otherwise leave half-empty pages behind. If there is no room for
+   * Makes space for a key at `slot` of a leaf. The leaf is split in halves; a leaf that grows at its end keeps most of
+   * its keys, because keys that arrive in order would otherwise leave half-empty pages behind. If there is no space for
    * the separator, only pages above are split.
    */
   #splitLeaf(leaf: number, slot: number): void {
@@ -326,7 +326,7 @@ export class PageTree {
   }
 
   /**
-   * Adds `next` after the child of this level through which the last search came. Returns false if its page had no room
+   * Adds `next` after the child of this level through which the last search came. Returns false if its page had no space
    * and was split.
    */
   #addSeparator(level: number, separator: PageKey, next: number): boolean {

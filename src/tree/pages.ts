@@ -10,12 +10,12 @@
  *     info     where the cell is, and how many bytes the key has after the prefix
  *     cell     the key's numbers (as many for each key), the id of its tail if it is long, the rest of its bytes
  *
- * A cell that is removed leaves a hole. When there is no room between slots and cells, the page is rewritten without
+ * A cell that is removed leaves a hole. When there is no space between slots and cells, the page is rewritten without
  * holes, and with the longest prefix that its keys share.
  */
 
 import { type Bytes, compareBytes, EMPTY_BYTES } from '../base/index.ts';
-import { makeRoom } from './chunk.ts';
+import { allocateItem } from './chunk.ts';
 import { commonLength, KEY_BYTES_SHORT, PageKey, type Tails } from './page-key.ts';
 
 /** All sizes below are in words of 32 bits. */
@@ -26,7 +26,7 @@ const CHUNK_BITS = 8;
 const CHUNK_PAGES = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_PAGES - 1;
 
-// The header's places. The tree uses LINK; in a free page it is the next free page. PageSums uses SUMS.
+// The header's offsets. The tree uses LINK; in a free page it is the next free page. PageSums uses SUMS.
 const COUNT = 0;
 const LOW = 1;
 const LINK = 2;
@@ -83,7 +83,7 @@ export class Pages {
       this.#freeCount--;
     } else {
       page = this.#count++;
-      makeRoom(this.#words, page, PAGE_WORDS, CHUNK_PAGES);
+      allocateItem(this.#words, page, PAGE_WORDS, CHUNK_PAGES);
       const chunk = page >>> CHUNK_BITS;
       const words = this.#words[chunk] as Uint32Array;
       if (this.#bytes[chunk]?.length !== words.byteLength) this.#bytes[chunk] = new Uint8Array(words.buffer);
@@ -162,7 +162,7 @@ export class Pages {
 
   /**
    * Adds a key behind all others, of which there must be one. Returns false, and changes nothing, if it does not belong
-   * there, or the page would have to be rewritten for it. Then `add` may still have room.
+   * there, or the page would have to be rewritten for it. Then `add` may still have space.
    */
   append(page: number, key: PageKey): boolean {
     const words = this.wordsOf(page);
@@ -182,7 +182,7 @@ export class Pages {
     return true;
   }
 
-  /** Adds a key at its slot, with all numbers 0. Returns false, and changes nothing, if there is no room. */
+  /** Adds a key at its slot, with all numbers 0. Returns false, and changes nothing, if there is no space. */
   add(page: number, slot: number, key: PageKey): boolean {
     const words = this.wordsOf(page);
     const base = baseOf(page);
@@ -237,7 +237,7 @@ export class Pages {
     words[base + COUNT] = from;
   }
 
-  /** Moves all keys of `next`, which are greater, to the end of `page`. Returns false if there is no room for them. */
+  /** Moves all keys of `next`, which are greater, to the end of `page`. Returns false if there is no space for them. */
   join(page: number, next: number): boolean {
     const nextCount = this.countOf(next);
     if (nextCount === 0) return true;
@@ -250,7 +250,7 @@ export class Pages {
     return true;
   }
 
-  /** Copies keys and their numbers, from slot `from` on, to the end of another page. There must be room. */
+  /** Copies keys and their numbers, from slot `from` on, to the end of another page. There must be space. */
   #move(page: number, from: number, to: number): void {
     const key = this.#key;
     const words = this.wordsOf(page);
@@ -280,7 +280,7 @@ export class Pages {
     for (let i = 0; i < prefixLength; i++) bytes[byteAt + i] = key.bytes[i] as number;
   }
 
-  /** Rewrites the page without holes, with the first bytes of `like` as its prefix. There must be room. */
+  /** Rewrites the page without holes, with the first bytes of `like` as its prefix. There must be space. */
   #rewrite(page: number, prefixLength: number, like: PageKey): void {
     const words = this.wordsOf(page);
     const base = baseOf(page);

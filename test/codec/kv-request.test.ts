@@ -232,7 +232,7 @@ test.each([
   ['an unknown sort target', { key: Buffer.from('k'), sort_target: 5 }, 'invalidSortOption'],
   ['a negative sort target', { key: Buffer.from('k'), sort_target: -1 }, 'invalidSortOption'],
   ['an unknown order and no key', { sort_order: 9 }, 'emptyKey'],
-])('%s is refused', (_, request, code) => {
+])('%s is rejected', (_, request, code) => {
   const encoded = pb.RangeRequest.encode(request).finish();
   expect(() => decodeRange(encoded)).toThrow(expect.objectContaining({ code }));
 });
@@ -276,7 +276,7 @@ test('transactions nest as deep as they may and no deeper', () => {
   expect(() => decodeTxn(nestedTxn(100_000))).toThrow(new RequestError('tooManyOps'));
 });
 
-test.each([1, 2, 3])('a transaction with too many items in field %i is refused before the rest is decoded', (field) => {
+test.each([1, 2, 3])('a transaction with too many items in field %i is rejected before the rest is decoded', (field) => {
   const three = Array.from({ length: 3 }, () => [field * 8 + 2, 0]).flat();
   expect(() => decodeTxn(Uint8Array.from(three), 3)).not.toThrow();
   // What follows cannot be decoded.

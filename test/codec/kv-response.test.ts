@@ -51,7 +51,7 @@ const { txn: txnResult } = fc.letrec<{ txn: ReadTxnResult; any: ReadResult }>((t
   any: fc.oneof({ maxDepth: 4 }, rangeResult, putResult, deleteResult, tie('txn')),
 }));
 
-// ---- The twin: the same answers as the generated classes encode them. ----
+// ---- The twin: the same responses as the generated classes encode them. ----
 
 const kvOf = (bytes: Uint8Array): mvccpb.KeyValue => mvccpb.KeyValue.decode(bytes);
 const wireHeader = (h: ResponseHeader): object => ({
@@ -81,7 +81,7 @@ function same(decoded: unknown, expected: unknown): void {
   expect(canonical(decoded)).toEqual(canonical(expected));
 }
 
-test('the answers are what the generated classes read back', () => {
+test('the responses are what the generated classes read back', () => {
   fc.assert(
     fc.property(header, rangeResult, putResult, deleteResult, (h, range, put, del) => {
       same(

@@ -189,7 +189,7 @@ test.each([1, 3])('%i full members serve or reject every request over all keys, 
   const watchers = [await first.watch(true), await last.watch(false)];
   await deleteEverything(last, keys);
   for (const seen of watchers) {
-    await expect.poll(() => seen.events, { timeout: 1PAGE_KEYS }).toBe(keys);
+    await expect.poll(() => seen.events, { timeout: 120_000 }).toBe(keys);
     expect(seen.revisions.size).toBe(2);
   }
   await expectEqualHashes(all);

@@ -284,7 +284,7 @@ test('the lessor agrees with a naive one', () => {
   );
 });
 
-test('no lease ends early, whoever leads and however long leaders are paused', () => {
+test('no lease ends early, whichever member leads and however long leaders are paused', () => {
   // A year of changes: renewals are promises that a lease lives for a TTL from then on, on the clock of the world.
   const step = fc.oneof(
     {

@@ -59,7 +59,7 @@ class Life {
 }
 
 /**
- * A life told in a line: 'put put delete put' are revisions 2.0, 3.0, 4.0 and 5.0; '/' stays within the revision:
+ * A key's history in one line: 'put put delete put' are revisions 2.0, 3.0, 4.0 and 5.0; '/' stays within the revision:
  * 'delete/put'.
  */
 function lifeOf(story: string): Life {

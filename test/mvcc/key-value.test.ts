@@ -20,7 +20,7 @@ const pair = fc.record({
 /** Is used for one KeyValue after the other. */
 const fields = new IndexedFields();
 
-test('a pair is encoded as any other protobuf encoder does it, and is decoded again', () => {
+test('a KeyValue is encoded as any other protobuf encoder does it, and is decoded again', () => {
   fc.assert(
     fc.property(pair, (kv) => {
       const bytes = encodeKeyValue(kv);
@@ -70,7 +70,7 @@ test('cut bytes are noticed', () => {
   expect(() => decodeKeyValue(Uint8Array.of(0x38, 1))).toThrow('unknown field tag');
 });
 
-test('a key alone is encoded as a pair without value and lease', () => {
+test('a key alone is encoded as a KeyValue without value and lease', () => {
   const key = new PageKey();
   const long = fc.uint8Array({ minLength: 250, maxLength: 300 }).map(keyOf);
   fc.assert(

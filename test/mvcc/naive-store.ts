@@ -1,5 +1,5 @@
 /**
- * The store's twin: a list of all changes ever made, and every question answered by going through it from the start.
+ * The store's twin: a list of all changes ever made, and every request served by going through it from the start.
  */
 
 import {
@@ -33,7 +33,7 @@ interface Change {
   readonly sub: number;
   readonly key: Key;
   /** Undefined for a delete. */
-  readonly pair: KeyValue | undefined;
+  readonly kv: KeyValue | undefined;
 }
 
 const ZERO: KeyValue = { key: '', createRevision: 0, modRevision: 0, version: 0, value: EMPTY_BYTES, lease: 0n };
@@ -48,13 +48,13 @@ export class NaiveStore {
     this.#leases = leases;
   }
 
-  /** The pairs of a range as they were at a revision, in the order of their keys. */
+  /** The key-values of a range as they were at a revision, in the order of their keys. */
   pairs(range: KeyRange, revision: number): KeyValue[] {
     const pairs = new Map<Key, KeyValue>();
-    for (const { main, key, pair } of this.#changes) {
+    for (const { main, key, kv } of this.#changes) {
       if (main > revision || !inRange(range, key)) continue;
-      if (pair === undefined) pairs.delete(key);
-      else pairs.set(key, pair);
+      if (kv === undefined) pairs.delete(key);
+      else pairs.set(key, kv);
     }
     return [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   }
@@ -96,8 +96,8 @@ export class NaiveStore {
     const before = this.#changes;
     const main = this.current + 1;
     const now = (): number => (this.#changes.length > before.length ? main : this.current);
-    const add = (key: Key, pair: KeyValue | undefined): void => {
-      this.#changes = [...this.#changes, { main, sub: this.#changes.length - before.length, key, pair }];
+    const add = (key: Key, kv: KeyValue | undefined): void => {
+      this.#changes = [...this.#changes, { main, sub: this.#changes.length - before.length, key, kv }];
     };
 
     const put = ({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutOperation): ReadResult => {
@@ -108,8 +108,8 @@ export class NaiveStore {
         createRevision: previous?.createRevision ?? main,
         modRevision: main,
         version: (previous?.version ?? 0) + 1,
-        value: ignoreValue ? present(previous, 'a pair').value : value,
-        lease: ignoreLease ? present(previous, 'a pair').lease : lease,
+        value: ignoreValue ? present(previous, 'a kv').value : value,
+        lease: ignoreLease ? present(previous, 'a kv').lease : lease,
       });
       return { kind: 'put', prevKv: prevKv && previous ? encodeKeyValue(previous) : undefined, revision: main };
     };
@@ -128,7 +128,7 @@ export class NaiveStore {
         return put(op);
       }
       if (op.revision < 0 && op.revision < this.compacted) throw new RequestError('compacted');
-      // Whatever the transaction has written by now, it cannot ask for its own revision.
+      // Whatever the transaction has written by now, it cannot request its own revision.
       if (op.revision > this.current) throw new RequestError('futureRevision');
       return this.range(op, now());
     };
@@ -162,13 +162,13 @@ export class NaiveStore {
   holds({ range, result, operand }: Compare): boolean {
     const pairs = this.pairs(range, this.current);
     if (pairs.length === 0 && operand.target === 'value') return false;
-    return (pairs.length === 0 ? [ZERO] : pairs).every((pair) => {
+    return (pairs.length === 0 ? [ZERO] : pairs).every((kv) => {
       const order = {
-        version: () => pair.version - (operand.target === 'version' ? operand.number : 0),
-        create: () => pair.createRevision - (operand.target === 'create' ? operand.number : 0),
-        mod: () => pair.modRevision - (operand.target === 'mod' ? operand.number : 0),
-        value: () => compareBytes(pair.value, operand.target === 'value' ? operand.value : EMPTY_BYTES),
-        lease: () => Number(pair.lease - (operand.target === 'lease' ? operand.lease : 0n)),
+        version: () => kv.version - (operand.target === 'version' ? operand.number : 0),
+        create: () => kv.createRevision - (operand.target === 'create' ? operand.number : 0),
+        mod: () => kv.modRevision - (operand.target === 'mod' ? operand.number : 0),
+        value: () => compareBytes(kv.value, operand.target === 'value' ? operand.value : EMPTY_BYTES),
+        lease: () => Number(kv.lease - (operand.target === 'lease' ? operand.lease : 0n)),
       }[operand.target]();
       return { equal: order === 0, notEqual: order !== 0, greater: order > 0, less: order < 0 }[result];
     });
@@ -183,20 +183,20 @@ export class NaiveStore {
   eventsOf(revision: number): Event[] {
     return this.#changes
       .filter(({ main }) => main === revision)
-      .map(({ main, sub, key, pair }) => ({
-        type: pair === undefined ? 'delete' : 'put',
+      .map(({ main, sub, key, kv }) => ({
+        type: kv === undefined ? 'delete' : 'put',
         key,
         main,
         sub,
-        kv: encodeKeyValue(pair ?? { ...ZERO, key, modRevision: main }),
-        isCreate: pair?.createRevision === main,
+        kv: encodeKeyValue(kv ?? { ...ZERO, key, modRevision: main }),
+        isCreate: kv?.createRevision === main,
       }));
   }
 
   previousOf({ key, main, isCreate }: Event): Bytes | undefined {
     if (isCreate || main - 1 < this.compacted) return undefined;
-    const [pair] = this.pairs({ key, end: undefined }, main - 1);
-    return pair === undefined ? undefined : encodeKeyValue(pair);
+    const [kv] = this.pairs({ key, end: undefined }, main - 1);
+    return kv === undefined ? undefined : encodeKeyValue(kv);
   }
 
   /** HashKV by its rule: see src/mvcc/hash.ts. */
@@ -206,15 +206,15 @@ export class NaiveStore {
     const seen = this.pairs(everything, revision);
     const kept = seen.length > 0 ? seen : this.pairs(everything, this.compacted);
     let crc = crc32c(bytesOf('key'));
-    for (const { main, sub, key, pair } of this.#changes) {
-      if (main > revision || (main <= this.compacted && (pair === undefined || !kept.includes(pair)))) continue;
-      const place = new DataView(new ArrayBuffer(pair === undefined ? 18 : 17));
+    for (const { main, sub, key, kv } of this.#changes) {
+      if (main > revision || (main <= this.compacted && (kv === undefined || !kept.includes(kv)))) continue;
+      const place = new DataView(new ArrayBuffer(kv === undefined ? 18 : 17));
       place.setBigUint64(0, BigInt(main));
       place.setUint8(8, '_'.charCodeAt(0));
       place.setBigUint64(9, BigInt(sub));
-      if (pair === undefined) place.setUint8(17, 't'.charCodeAt(0));
+      if (kv === undefined) place.setUint8(17, 't'.charCodeAt(0));
       crc = crc32c(new Uint8Array(place.buffer), crc);
-      crc = crc32c(encodeKeyValue(pair ?? { ...ZERO, key }), crc);
+      crc = crc32c(encodeKeyValue(kv ?? { ...ZERO, key }), crc);
     }
     return crc;
   }

@@ -93,7 +93,7 @@ test('rejected requests', async () => {
   expect(await put(leader, 'a', 8n)).toEqual({ ok: false, error: 'leaseNotFound' });
 });
 
-test('without a leader, the leases that the asked member knows are listed', async () => {
+test('without a leader, the leases that the called member knows are listed', async () => {
   const { leader, followers } = await started();
   await grant(leader, 7n, 60);
   for (const follower of followers) await follower.kill();
@@ -165,7 +165,7 @@ test('a lease whose revocation is in the log is not renewed', async () => {
   const { leader, followers } = await started();
   await grant(leader, 7n, 5);
   await put(leader, 'a', 7n);
-  // They answer heartbeats, and acknowledge nothing.
+  // They respond to heartbeats, and acknowledge nothing.
   const letGo = followers.map(({ disk }) => disk.holdSyncs());
   await cluster.pass(5000 + PROPOSAL_TIMEOUT_MS);
   for (let ms = 0; ms < 2000; ms += LEASE_TICK_MS) {

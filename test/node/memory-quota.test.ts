@@ -27,7 +27,7 @@ const deleteAll: Proposal = {
 };
 
 test.each([1, 3])('in a cluster of %i, one member of which has little memory', async (count) => {
-  // The last one: it does not lead, and hears of writes from the others only.
+  // The last one: it does not lead, and receives writes from the others only.
   const settingsOf = (id: bigint) => ({
     memory: {
       bytesMax: id === BigInt(count) ? LIMIT_BYTES : 0,

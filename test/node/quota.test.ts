@@ -53,57 +53,57 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 test('a write beyond the quota is rejected and raises the alarm once; deletions are accepted', async () => {
   const world = worldOf(QUOTA_BYTES - 1000);
-  expect(world.quota.refuses(put(100))).toBe(false);
+  expect(world.quota.rejects(put(100))).toBe(false);
   expect(world.alarmsAsked).toBe(0);
-  expect(world.quota.refuses(put(1000))).toBe(true);
-  expect(world.quota.refuses(put(1000))).toBe(true);
+  expect(world.quota.rejects(put(1000))).toBe(true);
+  expect(world.quota.rejects(put(1000))).toBe(true);
   expect(world.alarmsAsked).toBe(1);
   await turn();
-  expect(world.quota.refuses(put(1000))).toBe(true);
+  expect(world.quota.rejects(put(1000))).toBe(true);
   expect(world.alarmsAsked).toBe(2);
   world.sizeBytes = QUOTA_BYTES;
-  expect(world.quota.refuses(grant)).toBe(true);
-  expect(world.quota.refuses(remove)).toBe(false);
+  expect(world.quota.rejects(grant)).toBe(true);
+  expect(world.quota.rejects(remove)).toBe(false);
 });
 
 test('a write that fits after defragmenting is accepted, and the store is defragmented', async () => {
   const world = worldOf(QUOTA_BYTES, QUOTA_BYTES / 2);
-  expect(world.quota.refuses(put(1000))).toBe(false);
-  expect(world.quota.refuses(put(1000))).toBe(false);
+  expect(world.quota.rejects(put(1000))).toBe(false);
+  expect(world.quota.rejects(put(1000))).toBe(false);
   expect(world.defragmentations).toHaveLength(1);
   // Others write on meanwhile, but not without an end.
   world.sizeBytes = 2 * QUOTA_BYTES;
   world.reclaimableBytes = 1.5 * QUOTA_BYTES;
-  expect(world.quota.refuses(put(1000))).toBe(true);
+  expect(world.quota.rejects(put(1000))).toBe(true);
   world.sizeBytes = QUOTA_BYTES;
   world.reclaimableBytes = 0;
   world.defragmentations[0]?.();
   await turn();
-  expect(world.quota.refuses(put(1000))).toBe(true);
+  expect(world.quota.rejects(put(1000))).toBe(true);
   expect(world.defragmentations).toHaveLength(1);
 });
 
 test('a store that is filled by deleted records is defragmented before it is full', () => {
   const world = worldOf(0.7 * QUOTA_BYTES, 0.5 * QUOTA_BYTES);
-  expect(world.quota.refuses(put(1000))).toBe(false);
+  expect(world.quota.rejects(put(1000))).toBe(false);
   expect(world.defragmentations).toEqual([]);
   world.sizeBytes = 0.76 * QUOTA_BYTES;
-  for (let count = 0; count < 3; count++) expect(world.quota.refuses(put(1000))).toBe(false);
+  for (let count = 0; count < 3; count++) expect(world.quota.rejects(put(1000))).toBe(false);
   expect(world.defragmentations).toHaveLength(1);
   const grown = worldOf(0.9 * QUOTA_BYTES, 0.2 * QUOTA_BYTES);
-  expect(grown.quota.refuses(put(1000))).toBe(false);
+  expect(grown.quota.rejects(put(1000))).toBe(false);
   expect(grown.defragmentations).toEqual([]);
 });
 
 test('a store that defragmenting would hardly shrink counts as full', () => {
   const world = worldOf(QUOTA_BYTES, QUOTA_BYTES / 100);
-  expect(world.quota.refuses(put(1000))).toBe(true);
+  expect(world.quota.rejects(put(1000))).toBe(true);
   expect([world.alarmsAsked, world.defragmentations.length]).toEqual([1, 0]);
 });
 
 test('with the alarm raised, writes beyond the quota are rejected, and the store is still defragmented', () => {
   const world = worldOf(QUOTA_BYTES, QUOTA_BYTES / 2);
   world.alarms.push({ memberId: 2n, type: 'nospace' });
-  expect(world.quota.refuses(put(1000))).toBe(true);
+  expect(world.quota.rejects(put(1000))).toBe(true);
   expect([world.alarmsAsked, world.defragmentations.length]).toEqual([0, 1]);
 });

@@ -94,7 +94,7 @@ function setUp(token?: string) {
   };
 }
 
-test('keepalives of one turn share a round, and are answered in order', async () => {
+test('keepalives of one tick share a round, and get their responses in order', async () => {
   const { stream, rounds, settle } = setUp();
   stream.ask(7, 8, 7);
   stream.ask(9);
@@ -219,7 +219,7 @@ test('every round of keepalives renews the token, and the stream outlives it', a
   expect(stream.answers).toEqual(['7: 60', '7: 60']);
 });
 
-test('keeping a lease alive needs write permission for its keys; earlier keepalives are still answered', async () => {
+test('keeping a lease alive needs write permission for its keys; earlier keepalives still get responses', async () => {
   const bob = withPeople(tokenOf('bob'));
   bob.stream.ask(7, 9);
   await bob.settle();

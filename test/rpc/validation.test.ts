@@ -1,5 +1,5 @@
 /**
- * The expected answers are those of etcd 3.4, and for an unknown sort option that of 3.7. (3.4 accepts one, or
+ * The expected results are those of etcd 3.4, and for an unknown sort option that of 3.7. (3.4 accepts one, or
  * crashes.)
  */
 

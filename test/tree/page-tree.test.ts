@@ -27,7 +27,7 @@ function get(tree: PageTree, key: Key): number | undefined {
 /** Whether the key was there. It is removed in one of the two ways. */
 function remove(tree: PageTree, key: Key): boolean {
   const { size } = tree;
-  if (size % 3 === 0) tree.sweep(key, (place) => (place.key === key ? 'remove' : 'stop'));
+  if (size % 3 === 0) tree.sweep(key, (cursor) => (cursor.key === key ? 'remove' : 'stop'));
   else if (tree.find(key)) tree.removeFound();
   return tree.size < size;
 }

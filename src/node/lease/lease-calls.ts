@@ -1,6 +1,6 @@
 /**
  * The leases, as the services use them on any member. Grants and revocations go through the log. Only the leader keeps
- * the time of leases (lease-keeper.ts), so it is asked for renewals and for the time that is left, until it answers or
+ * the time of leases (lease-keeper.ts), so renewals and time-to-live requests go to it, until it responds or
  * the request times out. The leader may change meanwhile.
  */
 
@@ -25,7 +25,7 @@ import type { LeaseAccess, Outcome, Proposal } from '../member.ts';
 import type { Reader } from '../read/reader.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 
-/** Pause before the leader is asked again, if there was none or it did not answer. */
+/** Pause before a request is sent again, if there was no leader or it did not respond. */
 const RETRY_MS = 50;
 
 export interface LeaseCallsOptions {
@@ -34,8 +34,8 @@ export interface LeaseCallsOptions {
   readonly log: ReplicatedLog;
   readonly reader: Reader;
   readonly transport: PeerTransport;
-  /** Answers while this member leads. */
-  readonly keeper: Pick<LeaseKeeper, 'answerHere'>;
+  /** Serves the requests while this member leads. */
+  readonly keeper: Pick<LeaseKeeper, 'serveHere'>;
   /** Proposes a request. */
   readonly propose: (proposal: Proposal) => Promise<Outcome>;
   /** For lease ids. Members must not have the same seed. */
@@ -85,7 +85,7 @@ export class LeaseCalls implements LeaseAccess {
 
   /**
    * The ids of all leases. While there is no leader, they are those that this member knows of, as in etcd: `etcdctl
-   * lease list` would ask for ever. Rejects as reading does.
+   * lease list` would retry for ever. Rejects as reading does.
    */
   async list(): Promise<Iterable<bigint>> {
     const { leases, reader } = this.#options;
@@ -102,16 +102,16 @@ export class LeaseCalls implements LeaseAccess {
    * noLeader, timeout, stopped.
    */
   async renew(ids: readonly bigint[]): Promise<readonly number[]> {
-    const answer = await this.#answered({ kind: 'renewLeases', ids });
-    if (answer.kind === 'renewedLeases' && answer.ttls.length === ids.length) return answer.ttls;
-    throw new Error(`a renewal was answered with ${answer.kind}`);
+    const response = await this.#callLeader({ kind: 'renewLeases', ids });
+    if (response.kind === 'renewedLeases' && response.ttls.length === ids.length) return response.ttls;
+    throw new Error(`the response to a renewal was ${response.kind}`);
   }
 
   /** Rejects like renew. */
   async timeOf(id: bigint): Promise<LeaseTime> {
-    const answer = await this.#answered({ kind: 'leaseTime', id, withKeys: false });
-    if (answer.kind === 'leaseTime') return answer.time;
-    throw new Error(`a question for a lease's time was answered with ${answer.kind}`);
+    const response = await this.#callLeader({ kind: 'leaseTime', id, withKeys: false });
+    if (response.kind === 'leaseTime') return response.time;
+    throw new Error(`the response to a time-to-live request was ${response.kind}`);
   }
 
   get here(): Leases {
@@ -137,27 +137,27 @@ export class LeaseCalls implements LeaseAccess {
     return log.leader !== 0n || this.#stopped;
   }
 
-  /** Asks the current leader until one answers. */
-  async #answered(question: PeerLeaseRequest): Promise<PeerResponse> {
+  /** Sends the request to the current leader until one responds. */
+  async #callLeader(request: PeerLeaseRequest): Promise<PeerResponse> {
     const { clock, keeper, log, timeoutMs } = this.#options;
     const deadline = clock.now() + timeoutMs;
     for (;;) {
       if (this.#stopped) throw new RequestError('stopped');
-      const answer = log.isLeader ? await keeper.answerHere(question) : await this.#askLeader(question);
-      if (answer !== undefined && answer.kind !== 'refused') return answer;
+      const response = log.isLeader ? await keeper.serveHere(request) : await this.#forward(request);
+      if (response !== undefined && response.kind !== 'refused') return response;
       if (clock.now() >= deadline) throw new RequestError(log.leader === 0n ? 'noLeader' : 'timeout');
       await pause(clock, RETRY_MS);
     }
   }
 
-  /** Undefined if there is no leader, or if it has not answered. */
-  async #askLeader(question: PeerLeaseRequest): Promise<PeerResponse | undefined> {
+  /** Undefined if there is no leader, or if it has not responded. */
+  async #forward(request: PeerLeaseRequest): Promise<PeerResponse | undefined> {
     const { log, logger, transport } = this.#options;
     if (log.leader === 0n) return undefined;
     try {
-      return decodePeerResponse(await transport.ask(raftId(log.leader), encodePeerRequest(question)));
+      return decodePeerResponse(await transport.ask(raftId(log.leader), encodePeerRequest(request)));
     } catch (error) {
-      logger.debug('the leader has not answered a question for a lease', { error });
+      logger.debug('the leader has not responded to a lease request', { error });
       return undefined;
     }
   }

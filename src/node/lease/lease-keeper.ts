@@ -30,7 +30,7 @@ import type { MachineRequest } from '../../machine/index.ts';
 import type { ReplicatedLog } from '../log/log.ts';
 import type { Proposer } from '../propose/proposer.ts';
 import type { Reader } from '../read/reader.ts';
-import { Slices } from '../turn.ts';
+import { Slices } from '../../scheduler/index.ts';
 
 /**
  * The shortest and the longest time between two looks for expired leases. A lease lasts a second at least, so none that
@@ -119,13 +119,13 @@ export class LeaseKeeper {
     this.#primary = undefined;
   }
 
-  // ---- Questions of this member and of others ----
+  // ---- Requests of this member and of others ----
 
-  /** Answers another member. */
-  async answer(question: PeerLeaseRequest): Promise<PeerResponse> {
-    if (question.kind === 'renewLeases') await this.#options.failpoints?.reach('beforeServeHTTPLeaseRenew');
+  /** Serves a request of another member. */
+  async serve(request: PeerLeaseRequest): Promise<PeerResponse> {
+    if (request.kind === 'renewLeases') await this.#options.failpoints?.reach('beforeServeHTTPLeaseRenew');
     else await this.#options.failpoints?.reach('beforeLookupWhenForwardLeaseTimeToLive');
-    return (await this.answerHere(question)) ?? { kind: 'refused' };
+    return (await this.serveHere(request)) ?? { kind: 'refused' };
   }
 
   /** The lessor, if this member is the primary. */
@@ -137,10 +137,10 @@ export class LeaseKeeper {
   }
 
   /** Undefined if this member is not the primary, or could not confirm that it is. */
-  async answerHere(question: PeerLeaseRequest): Promise<PeerResponse | undefined> {
+  async serveHere(request: PeerLeaseRequest): Promise<PeerResponse | undefined> {
     try {
-      if (question.kind === 'leaseTime') return await this.#timeHere(question.id, question.withKeys);
-      return await this.#renewHere(question.ids);
+      if (request.kind === 'leaseTime') return await this.#timeHere(request.id, request.withKeys);
+      return await this.#renewHere(request.ids);
     } catch (error) {
       if (error instanceof RequestError && error.code !== 'stopped') return undefined;
       throw error;
@@ -163,13 +163,13 @@ export class LeaseKeeper {
   }
 
   /**
-   * Renews leases without waiting for entries to be applied. One question to the majority serves all renewals of this
-   * turn. Only two kinds of lease wait: those that this member does not know yet, and those whose remaining time is in
+   * Renews leases without waiting for entries to be applied. One ReadIndex request serves all renewals of this
+   * tick. Only two kinds of lease wait: those that this member does not know yet, and those whose remaining time is in
    * the log and must be reset first.
    *
    * So a lease may be renewed although another member has already applied its revocation. This gives the lease no more
    * time, because the revocation is in the log. Its holder learns of it from the next keepalive, as if the revocation
-   * had come right after the answer. An expired lease is not renewed once this member has proposed to revoke it
+   * had come right after the response. An expired lease is not renewed once this member has proposed to revoke it
    * (Lessor).
    */
   async #renewHere(ids: readonly bigint[]): Promise<PeerResponse | undefined> {
@@ -252,8 +252,8 @@ export class LeaseKeeper {
   #tick(lessor: Lessor): void {
     const { term } = this.#options.log;
     const now = this.#options.clock.now();
-    const room = Math.min(EXPIRIES_PER_TICK_MAX, EXPIRIES_PENDING_MAX - this.#expiriesPending);
-    for (const id of lessor.takeExpired(now, room)) void this.#expire(id, term, lessor);
+    const capacity = Math.min(EXPIRIES_PER_TICK_MAX, EXPIRIES_PENDING_MAX - this.#expiriesPending);
+    for (const id of lessor.takeExpired(now, capacity)) void this.#expire(id, term, lessor);
     const due = lessor.takeCheckpoints(now, CHECKPOINT_LEASES_MAX);
     if (due.length > 0) void this.#writeDown(due, term);
   }

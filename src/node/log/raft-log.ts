@@ -150,7 +150,7 @@ export class RaftLog implements ReplicatedLog {
   }
 
   readIndex(): Promise<number> {
-    const index = this.#reads.ask();
+    const index = this.#reads.readIndex();
     this.#askForTurnEnd();
     return index;
   }
@@ -340,7 +340,7 @@ export class RaftLog implements ReplicatedLog {
       this.#guarded(() => {
         this.#countTicks();
         this.#proposals.handOver();
-        if (!this.#isReadRejected) this.#reads.putQuestion();
+        if (!this.#isReadRejected) this.#reads.sendRequest();
         this.#pump();
       });
     });
@@ -401,7 +401,7 @@ export class RaftLog implements ReplicatedLog {
   }
 
   #answerReads(reads: Ready['reads']): void {
-    for (const read of reads) this.#reads.answered(read);
+    for (const read of reads) this.#reads.resolve(read);
     if (reads.some(({ index }) => index === undefined)) this.#isReadRejected = true;
   }
 

@@ -20,5 +20,5 @@ export async function handlePeerRequest(
   if (asked === undefined) return encodePeerResponse({ kind: 'refused' });
   if (asked.kind === 'report') return encodePeerResponse({ kind: 'report', report: reportOf(node, clock) });
   if (asked.kind === 'hash') return comparison.answer(asked.revision);
-  return encodePeerResponse(await node.leaseKeeper.answer(asked));
+  return encodePeerResponse(await node.leaseKeeper.serve(asked));
 }

@@ -1,7 +1,7 @@
 /**
  * Whether this member can write to its disks. Log and store may each be on a disk of their own.
  *
- *     writable -> full -> writable    while it is full, writes are rejected; they go on when there is room
+ *     writable -> full -> writable    while it is full, writes are rejected; they resume when there is space
  *              -> failed              until the member is restarted
  */
 

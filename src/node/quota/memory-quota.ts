@@ -2,7 +2,7 @@
  * Limits the memory that the data takes (--quota-memory-bytes). Every key and every kept revision takes memory as long
  * as it exists. Without a limit all members would run out of memory together, and again at each start.
  *
- *     used < limit       writes go on
+ *     used < limit       writes are accepted
  *     used >= limit      this member raises the NOSPACE alarm, as for a full store on disk, and all members reject
  *                        writes that would add data
  *
@@ -34,7 +34,7 @@ export interface MemoryQuotaOptions extends NoSpaceAlarmOptions {
 export class MemoryQuota {
   readonly #options: MemoryQuotaOptions;
   readonly #alarm: NoSpaceAlarm;
-  /** False if the last check found room. Memory grows only by entries and snapshots, and a check follows both. */
+  /** False if the last check found free memory. Memory grows only by entries and snapshots, and a check follows both. */
   #mayBeFull = true;
 
   constructor(options: MemoryQuotaOptions) {
@@ -55,7 +55,7 @@ export class MemoryQuota {
   }
 
   /** Whether the proposal would add data where there is no memory for it. */
-  refuses(proposal: Proposal): boolean {
+  rejects(proposal: Proposal): boolean {
     if (!this.#mayBeFull || !mayAddData(proposal) || !this.status.isFull || costOf(proposal) === 0) return false;
     this.check();
     return true;

@@ -20,7 +20,7 @@ export interface NoSpaceAlarmOptions {
 
 export class NoSpaceAlarm {
   readonly #options: NoSpaceAlarmOptions;
-  #isAsked = false;
+  #isProposed = false;
 
   constructor(options: NoSpaceAlarmOptions) {
     this.#options = options;
@@ -31,23 +31,23 @@ export class NoSpaceAlarm {
     return this.#options.state.machine.alarms().some((alarm) => alarm.type === ALARM);
   }
 
-  /** Asks for it, unless that is under way. The log is told why. */
+  /** Proposes it, unless a proposal is in flight, and logs the reason. */
   raise(reason: string, fields: Readonly<Record<string, unknown>>): void {
-    if (this.#isAsked) return;
-    this.#isAsked = true;
+    if (this.#isProposed) return;
+    this.#isProposed = true;
     this.#options.logger.warn(`${reason}: raising the NOSPACE alarm`, { ...fields, remedy: REMEDY });
     const { memberId } = this.#options;
     void this.#propose(encodeAlarm({ kind: 'alarm', action: 'activate', memberId, alarm: ALARM }));
   }
 
-  /** Never rejects: the next write that does not fit asks again. */
+  /** Never rejects: the next write that does not fit proposes it again. */
   async #propose(request: Bytes): Promise<void> {
     try {
       await this.#options.proposer.propose({ kind: 'alarm', request, by: 'member' });
     } catch (error) {
       this.#options.logger.warn('could not raise the NOSPACE alarm', { error });
     } finally {
-      this.#isAsked = false;
+      this.#isProposed = false;
     }
   }
 }

@@ -55,7 +55,7 @@ export class Quota {
   }
 
   /** Whether the proposal does not fit. Raises the alarm then. */
-  refuses(proposal: Proposal): boolean {
+  rejects(proposal: Proposal): boolean {
     const { bytesMax, state } = this.#options;
     if (bytesMax === 0 || !mayAddData(proposal)) return false;
     const left = bytesMax - state.backend.sizeBytes();
@@ -68,7 +68,7 @@ export class Quota {
     if (cost === 0 || cost < left) return false;
     // The alarm is on: the entry would be rejected anyway.
     if (this.#alarm.isOn) return true;
-    if (this.#makesRoom(cost, left)) return false;
+    if (this.#freesSpace(cost, left)) return false;
     this.#alarm.raise('the store has outgrown its quota', {
       'quota-size-bytes': bytesMax,
       'size-bytes': state.backend.sizeBytes(),
@@ -76,8 +76,8 @@ export class Quota {
     return true;
   }
 
-  /** Whether there will be room for `cost` after defragmentation. Starts it if it is not running. */
-  #makesRoom(cost: number, left: number): boolean {
+  /** Whether there will be space for `cost` after defragmentation. Starts it if it is not running. */
+  #freesSpace(cost: number, left: number): boolean {
     const { bytesMax, state } = this.#options;
     const reclaimable = state.backend.reclaimableBytes();
     if (reclaimable < bytesMax * LAST_GAIN || cost >= left + reclaimable) return false;
@@ -86,7 +86,7 @@ export class Quota {
     return true;
   }
 
-  /** Defragments the store, unless that is under way. Never rejects: after a failure the next write tries again. */
+  /** Defragments the store, unless that is running. Never rejects: after a failure the next write tries again. */
   async #reclaim(): Promise<void> {
     if (this.#isReclaiming) return;
     this.#isReclaiming = true;

@@ -1,6 +1,6 @@
 /**
- * Reads that wait for a read index from Raft (thesis 6.4). All reads of one turn share one question. If it is rejected,
- * because there is no leader or leadership was lost, it is asked again until the deadline.
+ * Reads that wait for a read index from Raft (thesis 6.4). All reads of one tick share one ReadIndex request. If it is rejected,
+ * because there is no leader or leadership was lost, it is sent again until the deadline.
  */
 
 import { type Clock, RequestError } from '../../base/index.ts';
@@ -18,30 +18,30 @@ const READS_WAITING_MAX = 65_536;
 export class ReadQueue {
   readonly #clock: Clock;
   readonly #limitMs: number;
-  readonly #question: () => RequestId | undefined;
+  readonly #request: () => RequestId | undefined;
   /** In the order of their deadlines. */
   #waiting: PendingRead[] = [];
-  readonly #asked = new Map<RequestId, PendingRead[]>();
-  #askedReads = 0;
+  readonly #inFlight = new Map<RequestId, PendingRead[]>();
+  #readsInFlight = 0;
   /** Reads that were given up since the start, for the metrics. */
   readonly failed = { noLeader: 0, timeout: 0 };
   #stopped = false;
 
-  /** `question` asks Raft for a read index; undefined if there is no leader to ask. */
-  constructor(clock: Clock, limitMs: number, question: () => RequestId | undefined) {
+  /** `request` sends a ReadIndex request; it returns undefined if there is no leader. */
+  constructor(clock: Clock, limitMs: number, request: () => RequestId | undefined) {
     this.#clock = clock;
     this.#limitMs = limitMs;
-    this.#question = question;
+    this.#request = request;
   }
 
   get isEmpty(): boolean {
-    return this.#waiting.length + this.#askedReads === 0;
+    return this.#waiting.length + this.#readsInFlight === 0;
   }
 
   /** Resolves to the index to have applied. Rejects with RequestError noLeader, timeout, tooManyRequests, stopped. */
-  ask(): Promise<number> {
+  readIndex(): Promise<number> {
     if (this.#stopped) return Promise.reject(new RequestError('stopped'));
-    if (this.#waiting.length + this.#askedReads >= READS_WAITING_MAX) {
+    if (this.#waiting.length + this.#readsInFlight >= READS_WAITING_MAX) {
       return Promise.reject(new RequestError('tooManyRequests'));
     }
     return new Promise((resolve, reject) => {
@@ -49,19 +49,19 @@ export class ReadQueue {
     });
   }
 
-  /** Asks one question for all waiting reads. */
-  putQuestion(): void {
+  /** Sends one request for all waiting reads. */
+  sendRequest(): void {
     if (this.#waiting.length === 0) return;
-    const requestId = this.#question();
+    const requestId = this.#request();
     if (requestId === undefined) return;
-    this.#asked.set(requestId, this.#waiting);
-    this.#askedReads += this.#waiting.length;
+    this.#inFlight.set(requestId, this.#waiting);
+    this.#readsInFlight += this.#waiting.length;
     this.#waiting = [];
   }
 
-  answered({ requestId, index }: ReadOutcome): void {
+  resolve({ requestId, index }: ReadOutcome): void {
     const reads = this.#take(requestId);
-    if (index === undefined) this.#askAgain(reads);
+    if (index === undefined) this.#retry(reads);
     else for (const read of reads) read.resolve(index);
   }
 
@@ -71,8 +71,8 @@ export class ReadQueue {
     const over = this.#waiting.filter(({ deadline }) => deadline <= now);
     this.#waiting = this.#waiting.slice(over.length);
     this.#fail(over, 'noLeader');
-    for (const [requestId, reads] of this.#asked) {
-      // The last read of a question has the latest deadline.
+    for (const [requestId, reads] of this.#inFlight) {
+      // The last read of a request has the latest deadline.
       if ((reads.at(-1)?.deadline ?? 0) > now) break;
       this.#fail(this.#take(requestId), 'timeout');
     }
@@ -80,14 +80,14 @@ export class ReadQueue {
 
   stop(): void {
     this.#stopped = true;
-    const all = [...this.#waiting, ...[...this.#asked.values()].flat()];
+    const all = [...this.#waiting, ...[...this.#inFlight.values()].flat()];
     this.#waiting = [];
-    this.#asked.clear();
+    this.#inFlight.clear();
     for (const read of all) read.reject(new RequestError('stopped'));
   }
 
-  /** Late reads end here. A question lasts as long as its youngest read, so new reads would keep them for ever. */
-  #askAgain(reads: readonly PendingRead[]): void {
+  /** Late reads end here. A request lasts as long as its youngest read, so new reads would keep them for ever. */
+  #retry(reads: readonly PendingRead[]): void {
     const now = this.#clock.now();
     const over = reads.filter(({ deadline }) => deadline <= now);
     this.#fail(over, 'timeout');
@@ -95,9 +95,9 @@ export class ReadQueue {
   }
 
   #take(requestId: RequestId): PendingRead[] {
-    const reads = this.#asked.get(requestId) ?? [];
-    this.#asked.delete(requestId);
-    this.#askedReads -= reads.length;
+    const reads = this.#inFlight.get(requestId) ?? [];
+    this.#inFlight.delete(requestId);
+    this.#readsInFlight -= reads.length;
     return reads;
   }
 

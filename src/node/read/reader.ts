@@ -1,5 +1,5 @@
 /**
- * Reads. A linearizable read first asks the log for an index and waits until this member has applied it; one question
+ * Reads. A linearizable read first gets a read index from the log and waits until this member has applied it; one ReadIndex request
  * serves all waiting reads. Then it is read like a serializable one: from the store at one revision, in slices.
  */
 
@@ -46,11 +46,11 @@ export class Reader {
   readonly #state: ReaderOptions['state'];
   /** To be called for each range of a client, with its latency. */
   readonly observe: ReaderOptions['observe'];
-  /** The question that this turn's reads share, until it is asked. */
+  /** The request that this tick's reads share, until it is sent. */
   #round: Promise<void> | undefined;
   readonly #stopping = new AbortController();
   readonly #hash: StoreHash;
-  /** Ranges, transactions and hashes that are being read, in several turns. */
+  /** Ranges, transactions and hashes that are being read, over several ticks. */
   readonly #open = new Set<object>();
 
   constructor(options: ReaderOptions) {
@@ -81,12 +81,12 @@ export class Reader {
   /** Resolves when the store holds everything acknowledged before the call. */
   readIndex(): Promise<void> {
     if (this.#stopping.signal.aborted) return Promise.reject(new RequestError('stopped'));
-    this.#round ??= this.#ask();
+    this.#round ??= this.#request();
     return this.#round;
   }
 
-  async #ask(): Promise<void> {
-    // The question is asked at the end of this step. Calls until then share its answer; later calls ask again.
+  async #request(): Promise<void> {
+    // The request is sent after this microtask. Calls until then share it; later calls make another.
     await Promise.resolve();
     this.#round = undefined;
     await this.#applier.reached(await this.#log.readIndex());

@@ -2,7 +2,7 @@
  * The memory that large responses of all clients may take together (--quota-response-bytes): their bytes, until the
  * client has taken them, and the tables of their sorts.
  *
- * Requests wait in order of arrival. Whoever waits holds nothing, so requests cannot deadlock.
+ * Requests wait in order of arrival. A waiting request holds nothing, so requests cannot deadlock.
  */
 
 import { assert } from '../../base/index.ts';

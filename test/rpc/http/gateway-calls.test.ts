@@ -116,7 +116,7 @@ test('the memory of incomplete requests is bounded for all clients together', as
   expect(answer.statusCode).toBe(200);
 });
 
-test('a large answer becomes JSON only as fast as its client reads', async () => {
+test('a large response becomes JSON only as fast as its client reads', async () => {
   const pairs = Array.from({ length: 200_000 }, (_, i) => ({ key: Buffer.from(`key ${i}`), value: Buffer.alloc(40) }));
   const answer = pb.RangeResponse.encode({ kvs: pairs }).finish();
   const over = signal();

@@ -90,7 +90,7 @@ test.each([
   ['{"keys_only":"true"}', 'keys_only must be true or false'],
   ['{"sort_order":"NOPE"}', 'unknown value for sort_order: it can be NONE, ASCEND, DESCEND'],
   ['{"sort_order":2147483648}', 'sort_order is out of range'],
-])('%s is refused', (text, reason) => {
+])('%s is rejected', (text, reason) => {
   expect(() => requestOf(RANGE.request, text)).toThrow(JsonError);
   expect(() => requestOf(RANGE.request, text)).toThrow(reason);
 });
@@ -116,8 +116,8 @@ test('an operation has exactly one kind, and ids are unsigned', () => {
   );
 });
 
-test('an answer leaves out default values, but not empty messages', () => {
-  const answer = pb.TxnResponse.encode(
+test('a response leaves out default values, but not empty messages', () => {
+  const response = pb.TxnResponse.encode(
     pb.TxnResponse.fromObject({
       succeeded: false,
       header: { revision: 0, raft_term: 3, cluster_id: '18446744073709551615' },
@@ -127,13 +127,13 @@ test('an answer leaves out default values, but not empty messages', () => {
       ],
     }),
   ).finish();
-  expect(JSON.parse(jsonOf(TXN.response, answer))).toEqual({
+  expect(JSON.parse(jsonOf(TXN.response, response))).toEqual({
     header: { cluster_id: '18446744073709551615', raft_term: '3' },
     responses: [{ response_put: {} }, { response_range: { kvs: [{ key: 'YQ==', lease: '-1' }], more: true } }],
   });
 });
 
-test('a large answer has the same text as pieces', () => {
+test('a large response has the same text in chunks', () => {
   const pair = fc.record({
     key: fc.uint8Array({ maxLength: 20 }),
     value: fc.uint8Array({ maxLength: 60 }),
@@ -141,30 +141,30 @@ test('a large answer has the same text as pieces', () => {
   });
   const range = fc.record({ response_range: fc.record({ kvs: fc.array(pair), more: fc.boolean(), count: fc.nat() }) });
   const put = fc.record({ response_put: fc.record({ prev_kv: fc.option(pair) }) });
-  const answer = fc.record({
+  const response = fc.record({
     header: fc.option(fc.record({ revision: fc.nat() })),
     succeeded: fc.boolean(),
     responses: fc.array(fc.oneof(range, put), { maxLength: 5 }),
   });
   fc.assert(
     fc.property(
-      answer,
+      response,
       fc.integer({ min: 1, max: 200 }),
       fc.integer({ min: 1, max: 300 }),
-      (given, pieceBytes, partBytes) => {
+      (given, chunkBytes, partBytes) => {
         const bytes = pb.TxnResponse.encode(pb.TxnResponse.fromObject(given)).finish();
-        const json = new JsonChunks(TXN.response, bytes.length, pieceBytes);
-        const pieces: string[] = [];
+        const json = new JsonChunks(TXN.response, bytes.length, chunkBytes);
+        const chunks: string[] = [];
         for (let at = 0; at <= bytes.length; at += partBytes)
-          pieces.push(...json.push(bytes.subarray(at, at + partBytes)));
-        expect(pieces.join('')).toBe(jsonOf(TXN.response, bytes));
-        expect(pieces.length).toBeGreaterThanOrEqual(Math.floor(bytes.length / (pieceBytes + 200)));
+          chunks.push(...json.push(bytes.subarray(at, at + partBytes)));
+        expect(chunks.join('')).toBe(jsonOf(TXN.response, bytes));
+        expect(chunks.length).toBeGreaterThanOrEqual(Math.floor(bytes.length / (chunkBytes + 200)));
       },
     ),
   );
 });
 
-test('texts are found across pieces', () => {
+test('texts are found across chunks', () => {
   const text = fc.oneof(
     fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 2 }), { maxKeys: 3 }),
     fc.array(fc.string(), { maxLength: 3 }),
@@ -192,11 +192,11 @@ test('texts are found across pieces', () => {
 
 test('the text "0" is not left out like the number', () => {
   const { response } = shapes.method('/etcdserverpb.Cluster/MemberList');
-  const answer = pb.MemberListResponse.encode({ members: [{ ID: 0, name: '0' }] }).finish();
-  expect(jsonOf(response, answer)).toBe('{"members":[{"name":"0"}]}');
+  const bytes = pb.MemberListResponse.encode({ members: [{ ID: 0, name: '0' }] }).finish();
+  expect(jsonOf(response, bytes)).toBe('{"members":[{"name":"0"}]}');
 });
 
-test('no text is made of spaces, nor before it is asked for', () => {
+test('no text is made of spaces, nor before it is requested', () => {
   const concat = vi.spyOn(Buffer, 'concat');
   onTestFinished(() => concat.mockRestore());
   const [first] = new JsonValues().push(Buffer.from(' \n'.repeat(100) + '{}'.repeat(100)));

@@ -1,7 +1,7 @@
 /**
  * Presents a JSON call to a handler as if it had come over gRPC.
  *
- *     unary     one answer:          {"header":{..},"kvs":[..]}
+ *     unary     one response:        {"header":{..},"kvs":[..]}
  *     streams   a line for each:     {"result":{"header":{..},"events":[..]}}
  */
 
@@ -41,7 +41,7 @@ const METADATA_PREFIX = 'grpc-metadata-';
 
 export interface GatewayCallOptions {
   readonly method: string;
-  /** Whether it may have several answers. Then each is in an object, and so is an error. */
+  /** Whether it may have several responses. Then each is in an object, and so is an error. */
   readonly streams: boolean;
   readonly exchange: HttpExchange;
   readonly response: Shape;
@@ -70,7 +70,7 @@ export class GatewayCall implements CallContext, DuplexStream {
   #onEnded: () => void = () => undefined;
   #onMessage: (message: Bytes) => void = () => undefined;
   #onHalfClose: () => void = () => undefined;
-  /** Resolves when the client is heard again. */
+  /** Resolves when the handler resumes the stream. */
   #paused: Promise<void> | undefined;
   #resume: () => void = () => undefined;
   #onWritable: () => void = () => undefined;
@@ -104,7 +104,7 @@ export class GatewayCall implements CallContext, DuplexStream {
     });
   }
 
-  // ---- what the gateway does ----
+  // ---- For the gateway ----
 
   get isOpen(): boolean {
     return this.#state === 'open';
@@ -112,11 +112,11 @@ export class GatewayCall implements CallContext, DuplexStream {
 
   /** Ends the call with deadlineExceeded after so many milliseconds. */
   endAfter(ms: number): void {
-    this.#deadline = this.#clock.after(ms, () => this.refuse(DEADLINE_EXCEEDED));
+    this.#deadline = this.#clock.after(ms, () => this.abort(DEADLINE_EXCEEDED));
   }
 
-  /** The client has said something. Resolves when it may say more. */
-  async heard(message: Bytes): Promise<void> {
+  /** Delivers a message of the client. Resolves when the next one may follow. */
+  async received(message: Bytes): Promise<void> {
     this.#observer.received(message.length);
     this.#onMessage(message);
     while (this.#paused !== undefined && this.isOpen) await this.#paused;
@@ -126,8 +126,8 @@ export class GatewayCall implements CallContext, DuplexStream {
     if (this.isOpen) this.#onHalfClose();
   }
 
-  /** The one answer of a call that has one. Resolves when it is sent, or cannot be. */
-  async answer(message: Message): Promise<void> {
+  /** Sends the response of a unary call. Resolves when it is sent, or cannot be. */
+  async respond(message: Message): Promise<void> {
     if (!this.isOpen) return;
     if (isSmall(message)) {
       this.#observer.sent(lengthOf(message));
@@ -179,14 +179,14 @@ export class GatewayCall implements CallContext, DuplexStream {
   }
 
   fail(error: unknown): void {
-    this.refuse(this.#statusOf(error));
+    this.abort(this.#statusOf(error));
   }
 
   /**
-   * It cannot go on: the client is told why, and the handler that nobody waits any more. `body` is for a client that
-   * has had no answer yet.
+   * Ends a call that cannot continue: the client gets the status, and the handler sees a cancellation. `body` is for a client that
+   * has had no response yet.
    */
-  refuse(status: CallStatus, body?: string): void {
+  abort(status: CallStatus, body?: string): void {
     if (!this.isOpen) return;
     this.#sendStatus(status, body);
     this.#cancel(status.code);
@@ -221,7 +221,7 @@ export class GatewayCall implements CallContext, DuplexStream {
     this.#resume();
   }
 
-  // ---- within ----
+  // ---- Private ----
 
   #begin(): void {
     if (this.#hasBegun) return;

@@ -3,8 +3,8 @@
  *
  *     curl http://localhost:2379/v3/kv/put -d '{"key":"Zm9v","value":"YmFy"}'
  *
- * A request is encoded as its gRPC message and goes through the same guards to the same handler. The answer is turned
- * into JSON. Nothing here depends on a particular service.
+ * A request is encoded as its gRPC message and goes through the same guards to the same handler. The response is converted
+ * to JSON. Nothing here depends on a particular service.
  */
 
 import { type Bytes, type Clock, Status } from '../../../base/index.ts';
@@ -41,8 +41,8 @@ export interface GatewayOptions {
   readonly onError: (method: string, error: unknown) => void;
 }
 
-/** These streams go on after the end of the request body. Others end once all their requests are answered. */
-const GOES_ON: ReadonlySet<string> = new Set(['/etcdserverpb.Watch/Watch']);
+/** These streams continue after the end of the request body. Others end once all their requests have their responses. */
+const OUTLIVES_BODY: ReadonlySet<string> = new Set(['/etcdserverpb.Watch/Watch']);
 
 /** The handlers by path. */
 export function gatewayExchanges(options: GatewayOptions): ReadonlyMap<string, ExchangeHandler> {
@@ -92,20 +92,20 @@ class Route {
       if (timeoutMs > 0) call.endAfter(timeoutMs);
       const method = this.#method;
       if (method.kind === 'duplex') {
-        exchange.onLeaving(() => call.refuse(STOPPED));
-        await Promise.all([method.handler(call, call), this.#converse(exchange, call)]);
+        exchange.onLeaving(() => call.abort(STOPPED));
+        await Promise.all([method.handler(call, call), this.#readStream(exchange, call)]);
         return;
       }
       const request = await this.#request(exchange);
       this.#observer.received(request.length);
       if (!call.isOpen) return;
-      if (method.kind === 'unary') await call.answer(await method.handler(request, call));
+      if (method.kind === 'unary') await call.respond(await method.handler(request, call));
       else await method.handler(request, call, call);
     } catch (error) {
       const status = this.#statusOf(error);
       // As in etcd, an unreadable request is no part of a stream.
-      if (error instanceof JsonError) call.refuse(status, errorBody(status));
-      else if (this.#method.kind === 'duplex') call.refuse(status);
+      if (error instanceof JsonError) call.abort(status, errorBody(status));
+      else if (this.#method.kind === 'duplex') call.abort(status);
       else call.end(status);
     }
   }
@@ -113,8 +113,8 @@ class Route {
   /** Reads the request of a unary call. As in etcd, an empty body is an empty message, and text after it is ignored. */
   async #request(exchange: HttpExchange): Promise<Bytes> {
     const values = new JsonValues();
-    for await (const piece of exchange.body) {
-      const [text] = values.push(piece);
+    for await (const chunk of exchange.body) {
+      const [text] = values.push(chunk);
       if (text !== undefined) return this.#message(text);
       this.#checkSize(values.keptBytes / 2);
       exchange.keeps(values.keptBytes);
@@ -122,23 +122,23 @@ class Route {
     return this.#message(values.finish() ?? '{}');
   }
 
-  async #converse(exchange: HttpExchange, call: GatewayCall): Promise<void> {
+  async #readStream(exchange: HttpExchange, call: GatewayCall): Promise<void> {
     const values = new JsonValues();
-    for await (const piece of exchange.body) {
-      for (const text of values.push(piece)) await this.#say(call, text);
+    for await (const chunk of exchange.body) {
+      for (const text of values.push(chunk)) await this.#deliver(call, text);
       if (!call.isOpen) return;
       this.#checkSize(values.keptBytes / 2);
       exchange.keeps(values.keptBytes);
     }
     const last = values.finish();
-    if (last !== undefined) await this.#say(call, last);
-    if (!GOES_ON.has(this.#name)) call.halfClosed();
+    if (last !== undefined) await this.#deliver(call, last);
+    if (!OUTLIVES_BODY.has(this.#name)) call.halfClosed();
   }
 
-  async #say(call: GatewayCall, text: string): Promise<void> {
+  async #deliver(call: GatewayCall, text: string): Promise<void> {
     if (!call.isOpen) return;
     const message = await this.#message(text);
-    if (call.isOpen) await call.heard(message);
+    if (call.isOpen) await call.received(message);
   }
 
   #message(text: string): Promise<Bytes> {
@@ -157,7 +157,7 @@ class Route {
 
   #statusOf(error: unknown): CallStatus {
     if (error instanceof JsonError) {
-      // etcd's gateway answers Unknown for a stream that ends because of its request.
+      // etcd's gateway returns Unknown for a stream that ends because of its request.
       const code = this.#method.kind === 'duplex' ? Status.unknown : Status.invalidArgument;
       return { code, message: error.message };
     }

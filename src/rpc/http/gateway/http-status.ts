@@ -28,12 +28,12 @@ export function httpStatusOf({ code }: CallStatus): number {
   return HTTP_STATUS.get(code) ?? 500;
 }
 
-/** The whole answer to a call that failed. */
+/** The whole response to a call that failed. */
 export function errorBody({ code, message }: CallStatus): string {
   return JSON.stringify({ error: message, message, code, details: [] });
 }
 
-/** The last line of a stream that failed, and the only one if it had no answer. */
+/** The last line of a stream that failed, and the only one if it had no response. */
 export function errorLine(status: CallStatus): string {
   const { code, message } = status;
   const error = { code, grpc_code: code, http_code: httpStatusOf(status), message, details: [] };

@@ -1,5 +1,5 @@
 /**
- * Turns protobuf's JSON into the bytes of a message. Bytes are in base64, 64-bit integers are strings or numbers, enum
+ * Converts protobuf's JSON to the bytes of a message. Bytes are in base64, 64-bit integers are strings or numbers, enum
  * values are names or numbers.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Turns the bytes of a message into protobuf's JSON. Fields with default values are left out. A message in a message is
+ * Converts the bytes of a message to protobuf's JSON. Fields with default values are left out. A message in a message is
  * written even if it is empty.
  */
 
@@ -17,25 +17,25 @@ export function jsonOf(shape: Shape, message: Message): string {
 /** What JSON.stringify takes. */
 export function jsonValueOf(shape: Shape, bytes: Bytes): Readonly<Record<string, unknown>> {
   const { messageClass } = shape;
-  return answerOf(shape, messageClass.toObject(messageClass.decode(bytes), AS_TEXT));
+  return objectOf(shape, messageClass.toObject(messageClass.decode(bytes), AS_TEXT));
 }
 
-function answerOf(shape: Shape, fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const answer: Record<string, unknown> = {};
+function objectOf(shape: Shape, fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  const object: Record<string, unknown> = {};
   for (const field of shape.fields) {
     const value = fields[field.name];
     if (value === undefined || value === null) continue;
     if (Array.isArray(value)) {
-      if (value.length > 0) answer[field.name] = value.map((one: unknown) => valueOf(field, one));
-    } else if (!isDefault(field, value)) answer[field.name] = valueOf(field, value);
+      if (value.length > 0) object[field.name] = value.map((one: unknown) => valueOf(field, one));
+    } else if (!isDefault(field, value)) object[field.name] = valueOf(field, value);
   }
-  return answer;
+  return object;
 }
 
 function valueOf({ type }: Field, value: unknown): unknown {
   if (typeof type === 'string' || type.kind === 'integer') return value;
   if (type.kind === 'enum') return type.names.get(Number(value)) ?? value;
-  return answerOf(type, value as Readonly<Record<string, unknown>>);
+  return objectOf(type, value as Readonly<Record<string, unknown>>);
 }
 
 /** 64-bit integers are strings here. */

@@ -30,7 +30,7 @@ export class JsonObject {
 
 const DEPTH_MAX = 100;
 
-/** So many hold the event loop for 40 ms. A transaction of 128 operations has about a thousand values. */
+/** So many block the event loop for 40 ms. A transaction of 128 operations has about a thousand values. */
 const VALUES_MAX = 50_000;
 
 /** What most strings are: nothing in it is escaped, or would have to be. */
@@ -114,8 +114,8 @@ class Reader {
     this.#at = end + 1;
     try {
       return JSON.parse(this.#text.slice(from, this.#at)) as string;
-    } catch {
-      throw new JsonError(`the request is no JSON: the string at character ${from + 1} has what must be escaped`);
+    } catch (cause) {
+      throw new JsonError(`the request is no JSON: the string at character ${from + 1} has what must be escaped`, { cause });
     }
   }
 

@@ -1,5 +1,5 @@
 /**
- * Finds the JSON texts in a request body, which arrives in pieces that begin and end anywhere:
+ * Finds the JSON texts in a request body, which arrives in chunks that begin and end anywhere:
  *
  *     {"create_re | quest":{}}  {"cancel_r | equest": ...          ->   {"create_request":{}}
  */
@@ -15,8 +15,8 @@ const CLOSING: ReadonlySet<number> = new Set([0x7d, 0x5d]);
 const SPACE: ReadonlySet<number> = new Set([0x20, 0x09, 0x0a, 0x0d]);
 
 export class JsonValues {
-  /** The pieces of the unfinished text. */
-  #pieces: Bytes[] = [];
+  /** The chunks of the unfinished text. */
+  #chunks: Bytes[] = [];
   #bytes = 0;
   #depth = 0;
   #isInString = false;
@@ -27,22 +27,22 @@ export class JsonValues {
     return this.#bytes;
   }
 
-  /** The texts that end in this piece, one at a time. Take all before the next piece. Throws JsonError. */
-  *push(piece: Bytes): Generator<string, void> {
+  /** The texts that end in this chunk, one at a time. Take all before the next chunk. Throws JsonError. */
+  *push(chunk: Bytes): Generator<string, void> {
     let from = 0;
-    for (let at = 0; at < piece.length; at++) {
-      const byte = piece[at] ?? 0;
+    for (let at = 0; at < chunk.length; at++) {
+      const byte = chunk[at] ?? 0;
       if (at === from && this.#bytes === 0 && SPACE.has(byte)) {
         from++;
         continue;
       }
       if (!this.#endsAt(byte)) continue;
-      this.#keep(piece.subarray(from, at + 1));
+      this.#keep(chunk.subarray(from, at + 1));
       const text = this.#take();
       if (text.trim() !== '') yield text;
       from = at + 1;
     }
-    this.#keep(piece.subarray(from));
+    this.#keep(chunk.subarray(from));
   }
 
   /** The body has ended. Returns the unfinished text, if there is one. Throws JsonError. */
@@ -65,17 +65,17 @@ export class JsonValues {
     return this.#depth === 0 && SPACE.has(byte);
   }
 
-  #keep(piece: Bytes): void {
-    if (piece.length === 0) return;
-    this.#pieces.push(piece);
-    this.#bytes += piece.length;
+  #keep(chunk: Bytes): void {
+    if (chunk.length === 0) return;
+    this.#chunks.push(chunk);
+    this.#bytes += chunk.length;
   }
 
   #take(): string {
-    const bytes = Buffer.concat(this.#pieces);
+    const bytes = Buffer.concat(this.#chunks);
     if (!isUtf8(bytes)) throw new JsonError('the request is not in UTF-8');
     const text = bytes.toString('utf8');
-    this.#pieces = [];
+    this.#chunks = [];
     this.#bytes = 0;
     this.#depth = 0;
     return text;

@@ -1,11 +1,11 @@
-/** Answers wrong paths and methods below /v3/ with an error in JSON, as the gateway's calls do. */
+/** Responds to wrong paths and methods below /v3/ with an error in JSON, as the gateway's calls do. */
 
 import { Status } from '../../../base/index.ts';
 import type { CallStatus, HttpResponse } from '../../../wire/index.ts';
 import { errorBody, httpStatusOf } from './http-status.ts';
 import { GATEWAY_PATHS, isGatewayPath } from './paths.ts';
 
-/** The answer to an unknown path, or to a known one without POST. Undefined if the path is not the gateway's. */
+/** The response to an unknown path, or to a known one without POST. Undefined if the path is not the gateway's. */
 export function gatewayMissing(path: string): HttpResponse | undefined {
   if (!isGatewayPath(path)) return undefined;
   const isKnown = GATEWAY_PATHS.has(path);

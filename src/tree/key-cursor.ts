@@ -6,7 +6,7 @@ import type { PageSums } from './page-sums.ts';
 import type { Pages } from './pages.ts';
 
 /** A key in the tree. Its numbers are in `words` from `at` on, until a key is added or removed. */
-export interface Place {
+export interface KeyCursor {
   readonly words: Uint32Array;
   readonly at: number;
   readonly key: Key;
@@ -18,8 +18,8 @@ export interface Place {
 /** The key that is being made into a string. */
 const KEY = new PageKey();
 
-/** The place of a visited key; it moves from key to key. */
-export class PlaceInLeaf implements Place {
+/** The cursor of a visit; it moves from key to key. */
+export class LeafCursor implements KeyCursor {
   readonly #leaves: Pages;
   readonly #sums: PageSums;
   #leaf = 0;
