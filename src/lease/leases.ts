@@ -29,7 +29,9 @@ export interface Lease {
    * left.
    */
   readonly remainingTtl: number;
-  /** The index of the entry that granted it, which distinguishes it from a later lease with the same id. 0 if unknown. */
+  /**
+   * The index of the entry that granted it, which distinguishes it from a later lease with the same id. 0 if unknown.
+   */
   readonly grantedAt: number;
 }
 

@@ -26,14 +26,16 @@ export interface StoreMark {
 
 export interface Backend {
   /**
-   * The record of operation `sub` of revision `main`, or undefined if there is none. The bytes never change. What was
-   * read may be kept in memory, unless `isPassing`: it is one of so many that they would drive out all others.
+   * The record of operation `sub` of revision `main`, or undefined if there is none. The bytes never change, and may
+   * be cached. With `isPassing` the record is one of a scan: it is not cached, and is valid only until the next call.
    */
   getRecord(main: number, sub: number, isPassing?: boolean): Bytes | undefined;
   /** Adds a record. The backend keeps `keyValue`: the caller must not change it afterwards. */
   putRecord(main: number, sub: number, tombstone: boolean, keyValue: Bytes): void;
   /** Whether a long read of the records is in flight. No record may be removed meanwhile. */
   readonly isPinned?: boolean;
+  /** Whether so many removals wait for the disk that further ones should wait. */
+  readonly isBacklogged?: boolean;
   /** Removes a record, which must be there. */
   deleteRecord(main: number, sub: number): void;
   putStoreMark(mark: StoreMark): void;

@@ -3,9 +3,9 @@
  *
  * Reads below the compact revision are rejected at once. This job then walks the index in slices. It trims each key
  * (see key-index.ts) and removes the dropped records in the same slice, so index and records agree whenever the
- * backend's batch is closed. Reads at or above the compact revision give the same answer before, during and after it.
+ * backend's batch is closed. Reads at or above the compact revision give the same result before, during and after it.
  *
- * The only thing that the job writes about itself is, at its end, that it has ended. After a crash it starts anew, and
+ * The only thing that the job writes about itself is, at its end, that it has ended. After a crash it starts again, and
  * finds less to do.
  *
  * If more compactions came before a job starts, it works for the latest. The jobs of the others then find nothing to
@@ -34,11 +34,12 @@ export class CompactionJob {
 
   /**
    * Whether steps do nothing for now: a snapshot, or a read that began before the compaction, still needs what would be
-   * removed; or a write is in flight, whose records reach the disk before its batch is committed.
+   * removed; a write is in flight, whose records reach the disk before its batch is committed; or the disk lags behind.
    */
   get blocked(): boolean {
     const { backend, compactRevision, pins, writing } = this.#state;
-    return writing || backend.isPinned === true || pins.anyBelow(this.#target ?? compactRevision);
+    if (writing || backend.isPinned === true || backend.isBacklogged === true) return true;
+    return pins.anyBelow(this.#target ?? compactRevision);
   }
 
   /** Looks at, or removes, about `keysMax` keys or records. Returns whether the job is done. */

@@ -49,8 +49,8 @@ function eventOf(record: Bytes, main: number, sub: number): Event {
 }
 
 /**
- * The key-value as it was before the revision of `event`. If a transaction put a key several times, all its events have the
- * one from before the transaction; if it created the key, none has one. etcd does the same.
+ * The key-value as it was before the revision of `event`. If a transaction put a key several times, all its events have
+ * the one from before the transaction; if it created the key, none has one. etcd does the same.
  */
 export function previousOf(state: StoreState, event: Event): Bytes | undefined {
   return event.main - 1 < state.compactRevision ? undefined : readPrevious(state, event);

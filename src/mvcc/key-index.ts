@@ -24,7 +24,7 @@
  */
 
 import { assert, InvariantError, type Key } from '../base/index.ts';
-import { HAS_PAST, IS_ALIVE, type PageCount, type PageKey, PageTree, type KeyCursor } from '../tree/index.ts';
+import { HAS_PAST, IS_ALIVE, type KeyCursor, type PageCount, type PageKey, PageTree } from '../tree/index.ts';
 import { RevisionChains } from './revision-chains.ts';
 import {
   createRevisionAt,
@@ -318,7 +318,13 @@ function traitsAt(words: Uint32Array, at: number): number {
  * Drops at most `dropsMax` revisions of a key and returns how many. Fewer than `dropsMax` mean that nothing is left to
  * drop. If all revisions went, the key's main is 0.
  */
-function compact(chains: RevisionChains, cursor: KeyCursor, revision: number, dropsMax: number, drop: DropVisitor): number {
+function compact(
+  chains: RevisionChains,
+  cursor: KeyCursor,
+  revision: number,
+  dropsMax: number,
+  drop: DropVisitor,
+): number {
   const { words, at } = cursor;
   // The newest revision up to `revision` is the last that can go. It goes last, or a crash in between could bring a
   // deleted key back.

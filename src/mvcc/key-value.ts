@@ -1,8 +1,8 @@
 /**
  * mvccpb.KeyValue, encoded once.
  *
- * A key-value is encoded when it is written. The same bytes are stored, returned by ranges and sent in events. Only a sort,
- * a filter or a comparison decodes the few fields that it needs.
+ * A key-value is encoded when it is written. The same bytes are stored, returned by ranges and sent in events. Only a
+ * sort, a filter or a comparison decodes the few fields that it needs.
  */
 
 import { assert, type Bytes, EMPTY_BYTES, type Key, keyOf, Slab } from '../base/index.ts';

@@ -41,8 +41,8 @@ export class OperationCounts {
   }
 
   /**
-   * Calls `visitor` for the revisions from `from` on, in order, until it returns false. Returns the revision to continue
-   * from, or undefined at the end.
+   * Calls `visitor` for the revisions from `from` on, in order, until it returns false. Returns the revision to
+   * continue from, or undefined at the end.
    */
   visit(from: number, visitor: (main: number, count: number) => boolean): number | undefined {
     for (let at = this.#placeOf(from); at < this.#end; at++) {

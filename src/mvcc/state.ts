@@ -12,8 +12,8 @@ import type { KeyRevision } from './revision-numbers.ts';
 import { BYTES_PER_KEY, KEYS_PER_STEP } from './steps.ts';
 
 /**
- * The store's port to the leases: which key is attached to which lease. `lease` implements it. It is notified of every put
- * and delete, and at the start of what the records say.
+ * The store's port to the leases: which key is attached to which lease. `lease` implements it. It is notified of every
+ * put and delete, and at the start of what the records say.
  */
 export interface LeaseBook {
   /** Whether a lease of this id is granted and not revoked. */

@@ -3,7 +3,7 @@
  *
  *     put a=1 -> 2    put b=2 -> 3    delete a -> 4        range at 3: a=1, b=2       range now: b=2
  *
- * The index is in memory (key-index.ts): which revisions changed which key. The records with the pairs are behind the
+ * The index is in memory (key-index.ts): which revisions changed which key. The records with the values are behind the
  * backend. Everything is synchronous. Work that may take long is returned as an object whose `step` does a bounded part
  * of it, or as Steps (steps.ts).
  *
@@ -229,15 +229,15 @@ export class Store implements History {
   }
 
   /**
-   * Takes over a revision of another store, later than all here. `pairs` has the result of each operation, in order; a
-   * version of 0 is a delete. Nothing else may be written meanwhile.
+   * Takes over a revision of another store, later than all here. `changes` has the result of each operation, in order;
+   * a version of 0 is a delete. Nothing else may be written meanwhile.
    */
-  takeSteps(main: number, pairs: Iterable<KeyValue>): Steps<RevisionEvents> {
-    return takeRevisionSteps(this.#state, main, pairs);
+  takeSteps(main: number, changes: Iterable<KeyValue>): Steps<RevisionEvents> {
+    return takeRevisionSteps(this.#state, main, changes);
   }
 
   /**
-   * Opens a write transaction. It must be ended before the store is asked for anything else, and it does not check what
+   * Opens a write transaction. It must be ended before the store is used for anything else, and it does not check what
    * it is given.
    */
   begin(): WriteTxn {
@@ -266,12 +266,12 @@ export class Store implements History {
   // ---- Compaction ----
 
   /**
-   * Makes history begin `by` revisions later, for a store that was restored from a copy. Clients may have heard of
+   * Makes history begin `by` revisions later, for a store that was restored from a copy. Clients may have seen
    * changes after the copy was made, under revisions that would otherwise be used again. Nothing can be read below the
    * new beginning, which is a put and a delete of a key of its own.
    */
   restart(by: number): void {
-    assert(by > 0, 'history begins anew later');
+    assert(by > 0, 'history restarts at a later revision');
     this.#state.currentRevision += by - 1;
     const write = this.begin();
     write.put({

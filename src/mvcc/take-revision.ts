@@ -15,7 +15,11 @@ import type { StoreState } from './state.ts';
 import { KEYS_PER_STEP, type Steps } from './steps.ts';
 
 /** A version of 0 is a delete, of which only the key is used. */
-export function* takeRevisionSteps(state: StoreState, main: number, changes: Iterable<KeyValue>): Steps<RevisionEvents> {
+export function* takeRevisionSteps(
+  state: StoreState,
+  main: number,
+  changes: Iterable<KeyValue>,
+): Steps<RevisionEvents> {
   assert(!state.writing, 'one write at a time');
   assert(main > state.currentRevision, () => `revision ${main} after ${state.currentRevision}`);
   state.writing = true;

@@ -7,8 +7,8 @@
 const CHUNK_PART = 64;
 
 /**
- * Allocates space for item number `item`, of `itemWords` numbers; `chunkItems` items go into one array. All items before it
- * must have theirs.
+ * Allocates space for item number `item`, of `itemWords` numbers; `chunkItems` items go into one array. All items
+ * before it must have theirs.
  */
 export function allocateItem(chunks: Uint32Array[], item: number, itemWords: number, chunkItems: number): void {
   const words = itemWords * chunkItems;

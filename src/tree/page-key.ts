@@ -4,8 +4,8 @@
  *     'key-000017'             bytes  k e y - 0 0 0 0 1 7 . . . .       four zeros follow, for headAt
  *     a key of 300 bytes       bytes  the first 256                     tail  the other 44
  *
- * Pages have space for short keys only. The rest of a long key is in Tails. It is rarely needed, because two keys nearly
- * always differ before.
+ * Pages have space for short keys only. The rest of a long key is in Tails. It is rarely needed, because two keys
+ * nearly always differ before.
  */
 
 import { type Bytes, bytesOf, copyBytes, EMPTY_BYTES, type Key, keyOf, present } from '../base/index.ts';

@@ -20,9 +20,9 @@
 
 import { assert, KEY_INFINITY, type Key } from '../base/index.ts';
 import { childFor, childOf, childrenOf } from './inner-page.ts';
+import { type KeyCursor, LeafCursor } from './key-cursor.ts';
 import { PageCount, type WasAlive } from './page-count.ts';
 import { commonLength, PageKey, Tails } from './page-key.ts';
-import { type KeyCursor, LeafCursor } from './key-cursor.ts';
 import { HAS_PAST, IS_ALIVE, PageSums, type TraitsOf } from './page-sums.ts';
 import { Pages } from './pages.ts';
 
@@ -174,8 +174,8 @@ export class PageTree {
   }
 
   /**
-   * Counts the keys with from <= key < end that were alive at `revision`. `wasAlive` decides that for a key that may have
-   * changed since. Ends when it has looked at about `max` keys and pages.
+   * Counts the keys with from <= key < end that were alive at `revision`. `wasAlive` decides that for a key that may
+   * have changed since. Ends when it has looked at about `max` keys and pages.
    */
   count(from: Key, end: Key, revision: number, max: number, wasAlive: WasAlive): PageCount {
     const count = new PageCount(this.#leaves, this.#inner, this.#sums, revision, max, wasAlive);
@@ -326,8 +326,8 @@ export class PageTree {
   }
 
   /**
-   * Adds `next` after the child of this level through which the last search came. Returns false if its page had no space
-   * and was split.
+   * Adds `next` after the child of this level through which the last search came. Returns false if its page had no
+   * space and was split.
    */
   #addSeparator(level: number, separator: PageKey, next: number): boolean {
     const inner = this.#inner;

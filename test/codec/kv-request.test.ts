@@ -276,11 +276,14 @@ test('transactions nest as deep as they may and no deeper', () => {
   expect(() => decodeTxn(nestedTxn(100_000))).toThrow(new RequestError('tooManyOps'));
 });
 
-test.each([1, 2, 3])('a transaction with too many items in field %i is rejected before the rest is decoded', (field) => {
-  const three = Array.from({ length: 3 }, () => [field * 8 + 2, 0]).flat();
-  expect(() => decodeTxn(Uint8Array.from(three), 3)).not.toThrow();
-  // What follows cannot be decoded.
-  expect(() => decodeTxn(Uint8Array.from([...three, field * 8 + 2, 0, 0xff]), 3)).toThrow(
-    new RequestError('tooManyOps'),
-  );
-});
+test.each([1, 2, 3])(
+  'a transaction with too many items in field %i is rejected before the rest is decoded',
+  (field) => {
+    const three = Array.from({ length: 3 }, () => [field * 8 + 2, 0]).flat();
+    expect(() => decodeTxn(Uint8Array.from(three), 3)).not.toThrow();
+    // What follows cannot be decoded.
+    expect(() => decodeTxn(Uint8Array.from([...three, field * 8 + 2, 0, 0xff]), 3)).toThrow(
+      new RequestError('tooManyOps'),
+    );
+  },
+);

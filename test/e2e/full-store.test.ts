@@ -1,6 +1,6 @@
 /**
  * Members with a small heap, filled up to their quota, get every kind of request over all of their keys. They must stay
- * up and agree. 
+ * up and agree.
  *
  * With FULL_STORE_MIB=512 they get the default limits for that much memory instead, and the peak of their anonymous
  * memory is printed and checked (Linux).
@@ -45,14 +45,22 @@ class Member {
   readonly wire: WireClient;
 
   constructor(endpoint: string) {
-    this.endpoint = endpoint;
-    this.wire = new WireClient(Number(new URL(endpoint).port));
+    this.endpoint = `http://${endpoint}`;
+    this.wire = new WireClient(Number(new URL(this.endpoint).port));
     onTestFinished(() => this.wire.close());
   }
 
   /** Rejects with the status and the message of a call that fails. */
-  async call<T, R>(method: string, codec: Codec<T>, request: T, response: { decode(bytes: Uint8Array): R }): Promise<R> {
-    const { code, message, messages } = await this.wire.unary(`/etcdserverpb.${method}`, codec.encode(request).finish());
+  async call<T, R>(
+    method: string,
+    codec: Codec<T>,
+    request: T,
+    response: { decode(bytes: Uint8Array): R },
+  ): Promise<R> {
+    const { code, message, messages } = await this.wire.unary(
+      `/etcdserverpb.${method}`,
+      codec.encode(request).finish(),
+    );
     if (code !== Status.ok) throw new Error(`${code}: ${message}`);
     return response.decode(Buffer.concat(messages));
   }
@@ -100,10 +108,14 @@ async function fill(member: Member): Promise<number> {
   const writer = async (): Promise<never> => {
     for (;;) {
       const indexes = Array.from({ length: PUTS_PER_TXN }, () => next++);
-      await member.txn({ success: indexes.map((i) => ({ request_put: { key: keyAt(i), value: VALUE, lease: leaseAt(i) } })) });
+      await member.txn({
+        success: indexes.map((i) => ({ request_put: { key: keyAt(i), value: VALUE, lease: leaseAt(i) } })),
+      });
     }
   };
-  await Promise.all(Array.from({ length: TXNS_IN_FLIGHT }, () => expect(writer()).rejects.toThrow('database space exceeded')));
+  await Promise.all(
+    Array.from({ length: TXNS_IN_FLIGHT }, () => expect(writer()).rejects.toThrow('database space exceeded')),
+  );
   return Number((await member.range({ count_only: true })).count);
 }
 
@@ -117,7 +129,9 @@ async function readEverything(member: Member, keys: number): Promise<void> {
   expect(await member.metric('watchraft_responses_too_large_total')).toBe(4);
 
   // The pages must wait for each other.
-  const pages = await Promise.all([0, 1, 2, 3, 4].map((sort_target) => member.range({ limit: PAGE_KEYS, sort_target, sort_order: 1 })));
+  const pages = await Promise.all(
+    [0, 1, 2, 3, 4].map((sort_target) => member.range({ limit: PAGE_KEYS, sort_target, sort_order: 1 })),
+  );
   expect(pages.map(({ kvs, count }) => [kvs.length, Number(count)])).toEqual(pages.map(() => [PAGE_KEYS, keys]));
   const { kvs } = (await (await member.json('range', { limit: PAGE_KEYS })).json()) as { kvs: unknown[] };
   expect(kvs).toHaveLength(PAGE_KEYS);
@@ -127,10 +141,17 @@ async function readEverything(member: Member, keys: number): Promise<void> {
   expect(chunks.reduce((sum, chunk) => sum + (chunk.range_response?.kvs?.length ?? 0), 0)).toBe(keys);
 }
 
-/** Deletes all keys in two revisions: by revoking the lease, and by a transaction that returns all of the rest twice. */
+/**
+ * Deletes all keys in two revisions: by revoking the lease, and by a transaction that returns all of the rest twice.
+ */
 async function deleteEverything(member: Member, keys: number): Promise<void> {
   const lease = { ID: LEASE, keys: true };
-  const leased = await member.call('Lease/LeaseTimeToLive', pb.LeaseTimeToLiveRequest, lease, pb.LeaseTimeToLiveResponse);
+  const leased = await member.call(
+    'Lease/LeaseTimeToLive',
+    pb.LeaseTimeToLiveRequest,
+    lease,
+    pb.LeaseTimeToLiveResponse,
+  );
   expect(leased.keys).toHaveLength(keys / 8);
   await member.call('Lease/LeaseRevoke', pb.LeaseRevokeRequest, lease, pb.LeaseRevokeResponse);
   const { succeeded, responses } = await member.txn({
@@ -173,29 +194,37 @@ function checkPeakMemory(pids: readonly (number | undefined)[]): void {
   });
 }
 
-test.each([1, 3])('%i full members serve or reject every request over all keys, and stay up', { timeout: 600_000 }, async (size) => {
-  await using cluster = await startCluster({
-    size,
-    flags: [`--quota-memory-bytes=${QUOTA_BYTES}`, `--quota-response-bytes=${RESPONSE_BYTES}`, `--backend-cache-bytes=${LIMITS.cacheBytes}`],
-    env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` },
-  });
-  const all = cluster.endpoints.map((endpoint) => new Member(endpoint));
-  const [first, last] = [all[0] as Member, all.at(-1) as Member];
-  if (MEMORY_MIB > 0) checkPeakMemory(cluster.members.map(({ pid }) => pid));
-  const keys = await fill(first);
-  expect(keys).toBeGreaterThan(QUOTA_BYTES / 80);
-  await readEverything(last, keys);
+test.each([1, 3])(
+  '%i full members serve or reject every request over all keys, and stay up',
+  { timeout: 600_000 },
+  async (size) => {
+    await using cluster = await startCluster({
+      size,
+      flags: [
+        `--quota-memory-bytes=${QUOTA_BYTES}`,
+        `--quota-response-bytes=${RESPONSE_BYTES}`,
+        `--backend-cache-bytes=${LIMITS.cacheBytes}`,
+      ],
+      env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` },
+    });
+    const all = cluster.endpoints.map((endpoint) => new Member(endpoint));
+    const [first, last] = [all[0] as Member, all.at(-1) as Member];
+    if (MEMORY_MIB > 0) checkPeakMemory(cluster.members.map(({ pid }) => pid));
+    const keys = await fill(first);
+    expect(keys).toBeGreaterThan(QUOTA_BYTES / 80);
+    await readEverything(last, keys);
 
-  const watchers = [await first.watch(true), await last.watch(false)];
-  await deleteEverything(last, keys);
-  for (const seen of watchers) {
-    await expect.poll(() => seen.events, { timeout: 120_000 }).toBe(keys);
-    expect(seen.revisions.size).toBe(2);
-  }
-  await expectEqualHashes(all);
+    const watchers = [await first.watch(true), await last.watch(false)];
+    await deleteEverything(last, keys);
+    for (const seen of watchers) {
+      await expect.poll(() => seen.events, { timeout: 120_000 }).toBe(keys);
+      expect(seen.revisions.size).toBe(2);
+    }
+    await expectEqualHashes(all);
 
-  const revision = Number((await first.range({})).header?.revision);
-  await first.call('KV/Compact', pb.CompactionRequest, { revision, physical: true }, pb.CompactionResponse);
-  await expectEqualHashes(all);
-  for (const member of all) expect(await member.metric('watchraft_response_memory_bytes')).toBe(0);
-});
+    const revision = Number((await first.range({})).header?.revision);
+    await first.call('KV/Compact', pb.CompactionRequest, { revision, physical: true }, pb.CompactionResponse);
+    await expectEqualHashes(all);
+    for (const member of all) expect(await member.metric('watchraft_response_memory_bytes')).toBe(0);
+  },
+);

@@ -49,7 +49,11 @@ const NARROWED: readonly Patch[] = [
   narrowed('mvcc/steps.ts', 'KEYS_PER_STEP = 256', 'KEYS_PER_STEP = 1'),
   // So a delete of a few keys is a large one: its events are not kept, and its records are written before its commit.
   narrowed('mvcc/event.ts', 'REVISION_EVENTS_MAX = 1024', 'REVISION_EVENTS_MAX = 2'),
-  narrowed('storage/backend/batch-writer.ts', 'BATCH_BYTES_ENOUGH: number = 256 * 1024', 'BATCH_BYTES_ENOUGH: number = 100'),
+  narrowed(
+    'storage/backend/batch-writer.ts',
+    'BATCH_BYTES_ENOUGH: number = 256 * 1024',
+    'BATCH_BYTES_ENOUGH: number = 100',
+  ),
   narrowed('storage/backend/batch-writer.ts', 'BACKLOG_BYTES_MAX = 2 * 1024 * 1024', 'BACKLOG_BYTES_MAX = 300'),
   narrowed('mvcc/range.ts', 'SORT_BYTES = 1024 * 1024', 'SORT_BYTES = 200'),
   narrowed('watch/limits.ts', 'WATCHERS_PER_SYNC_MAX = 512', 'WATCHERS_PER_SYNC_MAX = 3'),

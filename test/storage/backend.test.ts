@@ -450,6 +450,21 @@ test.each(['committed', 'abandoned'])('the records of a long entry are written a
   await reopened.close();
 });
 
+test('many unwritten deletes hold a compaction back, and puts do not', async () => {
+  const table = new MemoryTable();
+  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const release = table.holdWrites();
+  for (let sub = 0; sub < 40_000; sub++) backend.putRecord(2, sub, true, bytes('k'));
+  expect(backend.isBacklogged).toBe(false);
+  for (let sub = 0; sub < 40_000; sub++) backend.deleteRecord(2, sub);
+  backend.commit({ index: 1, term: 1 });
+  expect(backend.isBacklogged).toBe(true);
+  release();
+  await backend.checkpoint();
+  expect(backend.isBacklogged).toBe(false);
+  await backend.close();
+});
+
 test('closing does not wait for a full disk, because the log has the data', async () => {
   const clock = new SimulatedClock();
   const table = new MemoryTable();

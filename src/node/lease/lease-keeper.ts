@@ -27,10 +27,10 @@ import {
   Lessor,
 } from '../../lease/index.ts';
 import type { MachineRequest } from '../../machine/index.ts';
+import { Slices } from '../../scheduler/index.ts';
 import type { ReplicatedLog } from '../log/log.ts';
 import type { Proposer } from '../propose/proposer.ts';
 import type { Reader } from '../read/reader.ts';
-import { Slices } from '../../scheduler/index.ts';
 
 /**
  * The shortest and the longest time between two looks for expired leases. A lease lasts a second at least, so none that

@@ -34,7 +34,9 @@ export interface MemoryQuotaOptions extends NoSpaceAlarmOptions {
 export class MemoryQuota {
   readonly #options: MemoryQuotaOptions;
   readonly #alarm: NoSpaceAlarm;
-  /** False if the last check found free memory. Memory grows only by entries and snapshots, and a check follows both. */
+  /**
+   * False if the last check found free memory. Memory grows only by entries and snapshots, and a check follows both.
+   */
   #mayBeFull = true;
 
   constructor(options: MemoryQuotaOptions) {

@@ -1,6 +1,6 @@
 /**
- * Reads that wait for a read index from Raft (thesis 6.4). All reads of one tick share one ReadIndex request. If it is rejected,
- * because there is no leader or leadership was lost, it is sent again until the deadline.
+ * Reads that wait for a read index from Raft (thesis 6.4). All reads of one tick share one ReadIndex request. If it is
+ * rejected, because there is no leader or leadership was lost, it is sent again until the deadline.
  */
 
 import { type Clock, RequestError } from '../../base/index.ts';

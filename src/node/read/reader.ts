@@ -1,6 +1,7 @@
 /**
- * Reads. A linearizable read first gets a read index from the log and waits until this member has applied it; one ReadIndex request
- * serves all waiting reads. Then it is read like a serializable one: from the store at one revision, in slices.
+ * Reads. A linearizable read first gets a read index from the log and waits until this member has applied it; one
+ * ReadIndex request serves all waiting reads. Then it is read like a serializable one: from the store at one revision,
+ * in slices.
  */
 
 import { type Clock, RequestError } from '../../base/index.ts';

@@ -70,6 +70,7 @@ interface ClosedBatch {
   readonly number: number;
   readonly summary: Bytes;
   readonly bytes: number;
+  readonly deletes: number;
 }
 
 export class BatchWriter {
@@ -92,6 +93,9 @@ export class BatchWriter {
   /** Batches that wait until the one before them is written, and the size of all that are closed and not written. */
   readonly #closed: ClosedBatch[] = [];
   #closedBytes = 0;
+  /** The deletes in the open batch, and in all that are not written. */
+  #deletes = 0;
+  #unwrittenDeletes = 0;
   /** The numbers of the batch with the last commit, and of the last written batch. */
   #committedNumber = 0;
   #writtenNumber = 0;
@@ -154,6 +158,8 @@ export class BatchWriter {
   delete(key: string): void {
     this.#addsOnlyRecords = false;
     this.#batch.delete(key);
+    this.#deletes++;
+    this.#unwrittenDeletes++;
     this.#bytes += ROW_OVERHEAD_BYTES;
   }
 
@@ -197,9 +203,11 @@ export class BatchWriter {
       : this.#until(() => this.#closedBytes <= BACKLOG_BYTES_MAX / 2);
   }
 
-  /** Whether so much is unwritten that a compaction should wait. */
+  /**
+   * Whether so many deletes are unwritten that a compaction should wait. Puts do not count, or they could starve it.
+   */
   get isBacklogged(): boolean {
-    return this.#bytes + this.#closedBytes > BACKLOG_BYTES_MAX;
+    return this.#unwrittenDeletes * ROW_OVERHEAD_BYTES > BACKLOG_BYTES_MAX;
   }
 
   /** Resolves when the table has everything that is committed. Rejects while the disk is full. */
@@ -253,6 +261,8 @@ export class BatchWriter {
     const { clock, failpoints } = this.#options;
     const batch = this.#batch;
     const bytes = this.#bytes;
+    const deletes = this.#deletes;
+    this.#deletes = 0;
     this.#gathering?.cancel();
     this.#gathering = undefined;
     this.#isDue = false;
@@ -272,7 +282,7 @@ export class BatchWriter {
     this.#bytes = 0;
     this.#addsOnlyRecords = true;
     this.#isDirty = false;
-    return { batch, number: this.#number++, summary, bytes };
+    return { batch, number: this.#number++, summary, bytes, deletes };
   }
 
   /** Whether the open batch waits for more changes. Begins the wait, which a timer ends. */
@@ -348,9 +358,10 @@ export class BatchWriter {
     this.#options.onSpaceChange?.(failure !== undefined);
   }
 
-  #done({ number, summary, bytes }: ClosedBatch): void {
+  #done({ number, summary, bytes, deletes }: ClosedBatch): void {
     this.#isWriting = false;
     this.#closedBytes -= bytes;
+    this.#unwrittenDeletes -= deletes;
     this.#writtenNumber = number;
     this.#writtenSummary = summary;
     this.#options.written(number);

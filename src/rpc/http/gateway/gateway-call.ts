@@ -183,8 +183,8 @@ export class GatewayCall implements CallContext, DuplexStream {
   }
 
   /**
-   * Ends a call that cannot continue: the client gets the status, and the handler sees a cancellation. `body` is for a client that
-   * has had no response yet.
+   * Ends a call that cannot continue: the client gets the status, and the handler sees a cancellation. `body` is for a
+   * client that has had no response yet.
    */
   abort(status: CallStatus, body?: string): void {
     if (!this.isOpen) return;

@@ -3,8 +3,8 @@
  *
  *     curl http://localhost:2379/v3/kv/put -d '{"key":"Zm9v","value":"YmFy"}'
  *
- * A request is encoded as its gRPC message and goes through the same guards to the same handler. The response is converted
- * to JSON. Nothing here depends on a particular service.
+ * A request is encoded as its gRPC message and goes through the same guards to the same handler. The response is
+ * converted to JSON. Nothing here depends on a particular service.
  */
 
 import { type Bytes, type Clock, Status } from '../../../base/index.ts';
@@ -41,7 +41,9 @@ export interface GatewayOptions {
   readonly onError: (method: string, error: unknown) => void;
 }
 
-/** These streams continue after the end of the request body. Others end once all their requests have their responses. */
+/**
+ * These streams continue after the end of the request body. Others end once all their requests have their responses.
+ */
 const OUTLIVES_BODY: ReadonlySet<string> = new Set(['/etcdserverpb.Watch/Watch']);
 
 /** The handlers by path. */

@@ -1,6 +1,6 @@
 /**
- * Converts the bytes of a message to protobuf's JSON. Fields with default values are left out. A message in a message is
- * written even if it is empty.
+ * Converts the bytes of a message to protobuf's JSON. Fields with default values are left out. A message in a message
+ * is written even if it is empty.
  */
 
 import type { Bytes } from '../../../base/index.ts';

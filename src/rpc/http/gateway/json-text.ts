@@ -115,7 +115,9 @@ class Reader {
     try {
       return JSON.parse(this.#text.slice(from, this.#at)) as string;
     } catch (cause) {
-      throw new JsonError(`the request is no JSON: the string at character ${from + 1} has what must be escaped`, { cause });
+      throw new JsonError(`the request is no JSON: the string at character ${from + 1} has what must be escaped`, {
+        cause,
+      });
     }
   }
 
