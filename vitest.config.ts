@@ -13,7 +13,7 @@ import { NEWEST_ETCD } from './test/support/etcd-builds.ts';
  * must undo what it changes globally, such as spies and variables.
  */
 const UNIT =
-  'test/{auth,base,codec,config,failover,lease,machine,mvcc,node,peer,raft,rpc,scheduler,storage,tls,tree,watch}/**/!(kill).test.ts';
+  'test/{auth,base,codec,config,failover,lease,machine,mvcc,node,peer,raft,rpc,scheduler,snapshot,storage,tls,tree,watch}/**/!(kill).test.ts';
 /** The rules of style, the simulation, and a short run of a real cluster. */
 const QUICK = ['test/{tidy,sim,ops}/**/*.test.ts', 'test/e2e/cluster.test.ts'];
 const SETUP = ['test/support/orphaned.ts', 'test/support/left-behind.ts', 'test/support/secret-scan.ts'];

@@ -45,7 +45,8 @@ class Stored {
     while (!job.step(100));
     backend.commit({ index: 1, term: 1 });
     stored.keys = keysAt(store);
-    if (hasIndex) await saved.stop(state);
+    await saved.stop(state);
+    if (!hasIndex) await stored.disk.remove(`${MEMBER}/INDEX`);
     await backend.close();
     return stored;
   }

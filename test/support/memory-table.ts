@@ -10,7 +10,8 @@ import {
 } from '../../src/storage/backend/ordered-table.ts';
 import { TableLock } from '../../src/storage/backend/table-lock.ts';
 
-const CHUNK_ROWS = 100;
+/** Small, so that even the stores of the simulation are written between the chunks of a scan. */
+const CHUNK_ROWS = 16;
 
 type Write = readonly [key: string, value: Bytes | undefined];
 

@@ -81,7 +81,7 @@ export class SavedIndex {
     const { clock, directory, logger } = this.#options;
     const { backend } = directory;
     const lastCrc = decodeCrc(backend.getNote(NOTE));
-    if (lastCrc !== undefined) {
+    if (lastCrc !== undefined && (await this.#indexFile.exists())) {
       try {
         return await AppliedState.loadWith(backend, (store) => this.#restore(store, lastCrc));
       } catch (error) {
@@ -258,7 +258,6 @@ export class SavedIndex {
     // Amid a compaction, records may be gone that the index still has.
     const isWhole = compactRevision === finishedCompactRevision ? totals.equals(backend.totals) : totals.count >= count;
     if (!isWhole) throw new Error(`it comes to ${totals.count} records, not ${count}`);
-    if (saved.through === 0) return;
     this.#unchecked = { backend, store };
     this.#savedOf = store;
     this.#savedAt = changes - totals.changes;

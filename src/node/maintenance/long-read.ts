@@ -15,7 +15,7 @@ import type { FromThread, ThreadJob, ToThread } from './read-thread.ts';
 /** The build puts it beside this module. It is missing where the sources run uncompiled or packed into one file. */
 const PROGRAM = new URL('./read-thread.js', import.meta.url);
 /** A read of fewer records and bytes is small. */
-export const THREAD_RECORDS_MIN = 20_000;
+const THREAD_RECORDS_MIN = 20_000;
 const THREAD_BYTES_MIN = 8 * 1024 * 1024;
 /** V8's young generation in the thread. */
 const YOUNG_GENERATION_MB = 24;

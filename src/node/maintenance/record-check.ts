@@ -12,11 +12,13 @@ import type { Totals } from './read-jobs.ts';
 import { repairRecords } from './record-repair.ts';
 
 /** A start needs the CPU itself for this long. */
-export const CHECK_BEGINS_AFTER_MS = 2000;
+const CHECK_BEGINS_AFTER_MS = 2000;
 /**
  * The pause after each chunk, which leaves the CPU to clients. There is none while a compaction waits for the check.
  */
 const PAUSE_MS = 20;
+/** A check that could not be completed, for instance because the disk was full, is repeated after this time. */
+const RETRY_MS = 10_000;
 
 export interface RecordCheckOptions {
   readonly clock: Clock;
@@ -56,15 +58,16 @@ export class RecordCheck {
 
   /** Never rejects. */
   async #run(parts: StoreParts): Promise<void> {
-    const { logger, onCorrupt } = this.#options;
+    const { clock, logger, onCorrupt } = this.#options;
     try {
       await this.#check(parts);
     } catch (error) {
       // The store was closed or replaced, which has ended the read.
       if (this.#parts !== parts) return;
       this.#hasFoundCorruption = error instanceof BackendCorruptError;
-      if (error instanceof BackendCorruptError) onCorrupt(error);
-      else logger.warn('could not check the records of the store', { error });
+      if (error instanceof BackendCorruptError) return onCorrupt(error);
+      logger.warn('could not check the records of the store', { error });
+      this.#timer = clock.after(RETRY_MS, () => void this.#run(parts));
     }
   }
 
