@@ -1,6 +1,6 @@
 /** Reads the configuration of a replica from its flags, its variables and a file. */
 
-import type { Introduction } from '../replica/index.ts';
+import type { ReplicaAttributes } from '../replica/index.ts';
 import type { Environment } from './flags/environment.ts';
 import { ConfigError, type Note } from './flags/note.ts';
 import type { Runtime } from './flags/usage.ts';
@@ -10,7 +10,7 @@ import type { ServerConfig } from './server-config.ts';
 
 export interface ReplicaConfig extends Omit<ReplicaFlags, 'rest'> {
   readonly server: ServerConfig;
-  readonly introduction: Introduction;
+  readonly attributes: ReplicaAttributes;
   readonly notes: readonly Note[];
 }
 
@@ -30,13 +30,13 @@ export function replicaConfig(
   if (parsed.kind === 'serve') {
     const itself = parsed.config.listenClientUrls.find(({ text }) => own.endpoints.includes(text));
     if (itself !== undefined) throw new ConfigError(`--upstream: ${itself.text} is where the replica itself listens`);
-    return { ...own, server: parsed.config, introduction: introductionIn(parsed.config), notes: parsed.notes };
+    return { ...own, server: parsed.config, attributes: attributesIn(parsed.config), notes: parsed.notes };
   }
   const problem = parsed.stderr.split('\n')[0] || parsed.notes.map(({ fields }) => String(fields['error'])).join('; ');
   throw new ConfigError(problem.replace(/\. See .*$/, ''));
 }
 
-function introductionIn({ name, advertiseClientUrls, listenClientUrls }: ServerConfig): Introduction {
+function attributesIn({ name, advertiseClientUrls, listenClientUrls }: ServerConfig): ReplicaAttributes {
   const advertised = advertiseClientUrls.filter((url) => url !== NOT_ADVERTISED);
   if (advertised.length > 0) return { name, clientUrls: advertised };
   const reachable = listenClientUrls.filter(({ host }) => host !== '0.0.0.0' && host !== '::');

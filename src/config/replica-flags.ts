@@ -9,6 +9,7 @@ import type { Credentials } from '../replica/index.ts';
 import type { CredentialFiles, FlagFile } from '../tls/index.ts';
 import type { Environment } from './flags/environment.ts';
 import { variableOf } from './flags/flag-table.ts';
+import { parseValue } from './flags/flag-value.ts';
 import { ConfigError } from './flags/note.ts';
 import { parseUrl, ValueError } from './flags/url.ts';
 
@@ -23,6 +24,10 @@ Upstream:
     URLs of the cluster's members, with commas between them.
   --prefix '' (may be given several times)
     Copy only keys that begin so. Calls for others are forwarded.
+  --copy-history 'false'
+    Copy the cluster's history since its last compaction, too. That slows down
+    writes at an etcd while it lasts. Without it, calls for older revisions are
+    forwarded.
   --upstream-user ''
     Whom the replica signs in as, 'name' or 'name:password'. Needed where auth
     is on; the user must be allowed to read all keys, also with --prefix.
@@ -36,7 +41,8 @@ Upstream:
 Of the flags of a member these count as well (see watchraft --help):
   --listen-client-urls, --listen-metrics-urls, --data-dir, --cert-file,
   --key-file, --trusted-ca-file, --client-cert-auth, --log-level, --log-format,
-  --log-outputs, --max-request-bytes, --max-concurrent-streams, --console;
+  --log-outputs, --max-request-bytes, --max-concurrent-streams, --console,
+  --quota-response-bytes, --backend-cache-bytes;
   --name and --advertise-client-urls are shown in the consoles of the cluster
 
 Each flag can be given as a variable: WATCHRAFT_UPSTREAM_USER for
@@ -55,6 +61,7 @@ const DEFAULTS = [
 const OWN_FLAGS = [
   'upstream',
   'prefix',
+  'copy-history',
   'upstream-user',
   'upstream-password-file',
   'upstream-trusted-ca-file',
@@ -67,6 +74,7 @@ export interface ReplicaFlags {
   readonly endpoints: readonly string[];
   /** Prefixes of the keys to copy. Empty: all keys. */
   readonly prefixes: readonly string[];
+  readonly copiesHistory: boolean;
   readonly credentials: Credentials | undefined;
   readonly files: CredentialFiles;
   /** The flags that it shares with members, with its own defaults. */
@@ -95,6 +103,7 @@ export function readReplicaFlags(
     prefixes: (own.get('prefix') ?? [text('prefix')])
       .filter((prefix) => prefix !== '')
       .map((prefix) => keyOf(Buffer.from(prefix))),
+    copiesHistory: switchOf('copy-history', text('copy-history')),
     credentials: credentialsOf(text('upstream-user'), text('upstream-password-file'), environment, readFile),
     files: {
       cert: file('upstream-cert-file'),
@@ -124,11 +133,20 @@ function separate(argv: readonly string[]): { own: ReadonlyMap<string, readonly 
       rest.push(word);
       continue;
     }
-    const value = inline ?? words.next().value;
+    const value = inline ?? (flag === 'copy-history' ? 'true' : words.next().value);
     if (value === undefined) throw new ConfigError(`flag needs an argument: --${flag}`);
     own.set(flag, [...(own.get(flag) ?? []), value]);
   }
   return { own, rest };
+}
+
+function switchOf(flag: OwnFlag, text: string): boolean {
+  try {
+    return text !== '' && parseValue({ type: 'boolean' }, text) === true;
+  } catch (error) {
+    if (error instanceof ValueError) throw new ConfigError(`--${flag}: ${error.message}`, { cause: error });
+    throw error;
+  }
 }
 
 function endpointsOf(text: string): readonly string[] {

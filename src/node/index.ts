@@ -14,6 +14,7 @@ export { type MemberReports, type Reported, reportOf } from './membership/member
 export type { PeerEndpoint } from './membership/peer-endpoint.ts';
 export { Node } from './node.ts';
 export type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
+export { IndexWaiters } from './read/index-waiters.ts';
 export type { Reads } from './read/reader.ts';
 export { Reader } from './read/reader.ts';
 export { ResponseBudget } from './read/response-budget.ts';

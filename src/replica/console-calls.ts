@@ -23,10 +23,10 @@ import {
 } from '../rpc/index.ts';
 import { WATCH_LATENCY_BOUNDS_MS } from '../watch/index.ts';
 import { type CallContext, CallError } from '../wire/index.ts';
-import { ReplicaAuthorizer } from './auth/authorizer.ts';
 import type { Replica } from './replica.ts';
 import { leasesOfEtcd } from './upstream/etcd-leases.ts';
-import { decodeRangeAnswer, encodeRangeRequest } from './upstream/messages.ts';
+import { STATUS_METHOD } from './upstream/leader.ts';
+import { decodeRangeResponse, encodeRangeRequest } from './upstream/messages.ts';
 import { RANGE_METHOD, type Upstream } from './upstream/upstream.ts';
 
 export interface ReplicaConsoleOptions {
@@ -38,7 +38,6 @@ export interface ReplicaConsoleOptions {
 }
 
 const MEMBER_LIST = '/etcdserverpb.Cluster/MemberList';
-const STATUS = '/etcdserverpb.Maintenance/Status';
 
 /** How etcd's Status names an alarm. The list of alarms is no way to ask: etcd writes to its log for each request. */
 const ALARM = /memberID:(\d+) alarm:(NOSPACE|CORRUPT)/g;
@@ -46,15 +45,15 @@ const ALARM = /memberID:(\d+) alarm:(NOSPACE|CORRUPT)/g;
 type Json = Readonly<Record<string, unknown>>;
 
 export function replicaConsoleCalls(options: ReplicaConsoleOptions): ReadonlyMap<string, JsonHandler> {
-  const { clock, replica, upstream } = options;
-  const permits = new ReplicaAuthorizer(replica.rights, upstream);
+  const { clock, replica } = options;
+  const { authorizer } = replica;
   return new Map<string, JsonHandler>([
     ['cluster', (_fields, call) => clusterAsSeen(options, call)],
     ['leases', (fields, call) => leasesAsSeen(options, fields, call)],
     [
       'watchers',
       async (fields, call) => {
-        await permits.checkAdministrator(call);
+        await authorizer.checkAdmin(call);
         return watchersOf(replica.watchable, fields, undefined);
       },
     ],
@@ -63,7 +62,7 @@ export function replicaConsoleCalls(options: ReplicaConsoleOptions): ReadonlyMap
       async (fields, call) => {
         const range = rangeOfPrefix(prefixOf(fields));
         if (!replica.keys.holds(range)) return await childrenUpstream(options, fields, call);
-        await permits.checkReading([range], call);
+        await authorizer.checkRead([range], call);
         return await childrenAsked(firstKeysIn(replica.member), fields, clock);
       },
     ],
@@ -81,7 +80,7 @@ async function clusterAsSeen(options: ReplicaConsoleOptions, call: CallContext):
   );
   const own = {
     id,
-    ...replica.introduction,
+    ...replica.attributes,
     role: 'replica',
     peerUrls: [],
     alarms: [],
@@ -95,18 +94,18 @@ async function clusterAsSeen(options: ReplicaConsoleOptions, call: CallContext):
 /** The cluster without this replica. */
 async function upstreamAsSeen(options: ReplicaConsoleOptions, call: CallContext): Promise<Json> {
   const { replica, upstream } = options;
-  const { member, rights } = replica;
+  const { member, permissions } = replica;
   const here = {
     clusterId: member.clusterId.toString(16),
     leader: '',
     term: member.term,
     revision: member.revision,
-    hasAuth: rights.isOn,
+    hasAuth: permissions.enabled,
     user: '',
     delayBoundsMs: WATCH_LATENCY_BOUNDS_MS,
     members: [],
   };
-  if (rights.isOn && upstream.identity.tokenOf(call) === '') throw new RequestError('userEmpty');
+  if (permissions.enabled && upstream.identity.tokenOf(call) === '') throw new RequestError('userEmpty');
   // While the upstream is away, a question would wait for it.
   if (upstream.link.current === undefined) return here;
   const seen = await askWatchraft(upstream, 'cluster', {}, call);
@@ -116,7 +115,12 @@ async function upstreamAsSeen(options: ReplicaConsoleOptions, call: CallContext)
 
 async function etcdAsSeen(upstream: Upstream, call: CallContext): Promise<Json> {
   const ask = (name: string): Promise<Uint8Array> => askUpstream(upstream, name, EMPTY_BYTES, call);
-  const [list, status] = await Promise.all([ask(MEMBER_LIST), ask(STATUS)]);
+  // Some releases of etcd allow Status to root alone. Others then see the members without the leader and the alarms.
+  const statusIfPermitted = ask(STATUS_METHOD).catch((error: unknown) => {
+    if (error instanceof CallError && error.message.endsWith('permission denied')) return EMPTY_BYTES;
+    throw error;
+  });
+  const [list, status] = await Promise.all([ask(MEMBER_LIST), statusIfPermitted]);
   const { errors, leader: leaderId } = pb.StatusResponse.decode(status);
   const leader = uint64Of(leaderId);
   const raised = Array.from(errors.join('\n').matchAll(ALARM), ([, id, type = '']) => ({
@@ -151,8 +155,8 @@ async function childrenUpstream(
 ): Promise<unknown> {
   const firstOf = async (range: KeyRange, limit: number): Promise<readonly FoundKey[]> => {
     const request = encodeRangeRequest({ range, limit, serializable: true, keysOnly: true });
-    const { pairs } = decodeRangeAnswer(await askUpstream(upstream, RANGE_METHOD, request, call));
-    return pairs.map(({ key, modRevision, version }) => ({ key, modRevision, version }));
+    const { kvs } = decodeRangeResponse(await askUpstream(upstream, RANGE_METHOD, request, call));
+    return kvs.map(({ key, modRevision, version }) => ({ key, modRevision, version }));
   };
   return (await askWatchraft(upstream, 'children', fields, call)) ?? (await childrenAsked(firstOf, fields, clock));
 }
@@ -175,5 +179,5 @@ async function askWatchraft(
 
 /** In the visitor's name. Rejects with a CallError. */
 function askUpstream(upstream: Upstream, name: string, request: Uint8Array, call: CallContext): Promise<Uint8Array> {
-  return upstream.askAs(upstream.identity.metadataOf(call), name, request);
+  return upstream.callAs(upstream.identity.metadataOf(call), name, request);
 }

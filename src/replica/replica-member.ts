@@ -8,56 +8,41 @@ import type { UpstreamPermissions } from './auth/permissions.ts';
 import type { CopiedState } from './copy/copied-state.ts';
 import type { CopyDisk } from './copy/copy-disk.ts';
 import type { Lag } from './copy/lag.ts';
-import type { RevisionWaiters } from './copy/revision-waiters.ts';
-import type { RevisionRequests } from './upstream/revision-requests.ts';
+import type { UpstreamLeader } from './upstream/leader.ts';
 import type { Upstream } from './upstream/upstream.ts';
 
 export interface ReplicaMemberOptions {
-  readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly clock: Clock;
   readonly responseBytesMax: number;
   readonly state: CopiedState;
   readonly watchable: WatchableStore;
-  readonly revisionWaiters: RevisionWaiters;
-  readonly questions: RevisionRequests;
   readonly lag: Lag;
-  readonly upstream: Pick<Upstream, 'leader' | 'link'>;
-  readonly disk: CopyDisk;
-  readonly rights: UpstreamPermissions;
+  readonly upstream: Pick<Upstream, 'clusterId' | 'link'>;
+  readonly upstreamLeader: UpstreamLeader;
+  readonly copyDisk: CopyDisk;
+  readonly permissions: UpstreamPermissions;
+  /** Resolves when the copy has the revision. */
+  readonly reached: (revision: number) => Promise<void>;
+  readonly isFollowing: () => boolean;
 }
 
 export class ReplicaMember implements StoreReader {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly isLearner = false;
+  readonly auth: { readonly enabled: boolean };
   readonly watchable: WatchableStore;
   readonly #options: ReplicaMemberOptions;
   readonly #reader: Reader;
 
   constructor(options: ReplicaMemberOptions) {
-    const { clock, questions, lag } = options;
     this.#options = options;
-    this.clusterId = options.clusterId;
+    this.clusterId = options.upstream.clusterId;
     this.memberId = options.memberId;
+    this.auth = options.permissions;
     this.watchable = options.watchable;
-    const readIndex = async (): Promise<number> => {
-      const header = await questions.ask();
-      lag.heard(header);
-      return header.revision;
-    };
-    this.#reader = new Reader({
-      clock,
-      state: options.state,
-      log: { readIndex },
-      applier: options.revisionWaiters,
-      responseBytesMax: options.responseBytesMax,
-      observe: () => undefined,
-    });
-  }
-
-  get auth(): { readonly enabled: boolean } {
-    return { enabled: this.#options.rights.isOn };
+    this.#reader = new Reader({ ...options, log: options.lag, applier: options, observe: () => undefined });
   }
 
   get revision(): number {
@@ -68,21 +53,21 @@ export class ReplicaMember implements StoreReader {
     return this.#options.lag.term;
   }
 
-  /** Checks for /readyz. */
+  /** Checks for /readyz, besides those of a member. */
   readonly readiness: ReadonlyMap<string, () => Promise<void>> = new Map([
     [
       'upstream',
       async () => {
-        const behind = this.#behind();
-        if (behind !== undefined) throw new Error(behind);
+        const problem = this.#lagText() ?? this.#otherProblem();
+        if (problem !== undefined) throw new Error(problem);
       },
     ],
   ]);
 
-  /** The upstream's leader, as long as the copy is current. */
+  /** A current copy proves that the upstream has a leader. If its id is unknown, the cluster's id stands for it. */
   get leader(): bigint {
-    const { lag, upstream } = this.#options;
-    return lag.isCurrent ? upstream.leader : 0n;
+    const { lag, upstreamLeader } = this.#options;
+    return lag.isCurrent ? upstreamLeader.id || this.clusterId : 0n;
   }
 
   readIndex(): Promise<void> {
@@ -102,7 +87,7 @@ export class ReplicaMember implements StoreReader {
   }
 
   status(): MemberStatus {
-    const { state, lag } = this.#options;
+    const { state, lag, copyDisk } = this.#options;
     const { backend, currentRevision } = state;
     return {
       leader: this.leader,
@@ -114,30 +99,37 @@ export class ReplicaMember implements StoreReader {
       quotaBytes: 0,
       isLearner: false,
       alarms: [],
-      disks: [this.#options.disk.status],
-      behind: this.#behind(),
+      disks: [copyDisk.status],
+      behind: this.#lagText(),
     };
-  }
-
-  #behind(): string | undefined {
-    const { lag, state, upstream } = this.#options;
-    if (lag.isCurrent) return undefined;
-    const revisions = Math.max(0, lag.upstreamRevision - state.currentRevision);
-    const behind = `replica: ${revisions} revisions and ${lag.milliseconds} ms behind the upstream, as far as is known`;
-    const { problem } = upstream.link;
-    return problem === undefined ? behind : `${behind}. ${problem}`;
   }
 
   async defragment(): Promise<void> {
     await this.#options.state.backend.defragment();
   }
 
-  /** The number of reads under way. */
+  /** The number of reads in flight. */
   get openReads(): number {
     return this.#reader.open;
   }
 
   stop(): void {
     this.#reader.stop();
+  }
+
+  #lagText(): string | undefined {
+    const { lag, state, upstream } = this.#options;
+    if (lag.isCurrent) return undefined;
+    const revisions = Math.max(0, lag.upstreamRevision - state.currentRevision);
+    const behind = `replica: ${revisions} revisions and ${lag.milliseconds} ms behind the upstream, as far as is known`;
+    const problem = upstream.link.problem ?? lag.problem;
+    return problem === undefined ? behind : `${behind}. ${problem}`;
+  }
+
+  /** What keeps a replica from serving although its copy is current. */
+  #otherProblem(): string | undefined {
+    const { isFollowing, permissions } = this.#options;
+    if (!isFollowing()) return 'replica: it has no watch at the upstream';
+    return permissions.problem && `replica: calls on behalf of clients fail at the upstream: ${permissions.problem}`;
   }
 }

@@ -1,11 +1,12 @@
-/** Builds the methods of a replica: it answers reads and watches from its copy and forwards all other calls. */
+/** The methods of a replica. It serves the reads and watches that its copy can, and forwards all other calls. */
 
-import { type Bytes, type Clock, InvariantError, type KeyRange, type Prng, RequestError } from '../base/index.ts';
-import { decodeTxn } from '../codec/index.ts';
-import { mayWrite } from '../mvcc/index.ts';
+import { assert, type Clock, type KeyRange, type Prng, present, RequestError } from '../base/index.ts';
+import { decodeRange, decodeTxn } from '../codec/index.ts';
+import { mayWrite, type Operation, type RangeOperation, type TxnOperation } from '../mvcc/index.ts';
 import {
   checkTxn,
   healthMethods,
+  isSerializable,
   KvReads,
   METHOD_TABLE,
   preconditions,
@@ -15,12 +16,23 @@ import {
   storeMaintenanceMethods,
   watchMethod,
 } from '../rpc/index.ts';
-import { intercept, type Method, type Methods } from '../wire/index.ts';
-import { ReplicaAuthorizer, rangeIn, rangesInTxn } from './auth/authorizer.ts';
+import {
+  type Call,
+  type CallContext,
+  CallError,
+  handlerOf,
+  type Interceptor,
+  intercept,
+  type Method,
+  type Methods,
+  whenReady,
+} from '../wire/index.ts';
 import type { Replica } from './replica.ts';
-import { SplitWatch, type SplitWatchOptions } from './split-watch.ts';
-import { type ForwardOptions, forwarded } from './upstream/forward.ts';
-import type { Upstream } from './upstream/upstream.ts';
+import { forwarded } from './upstream/forward.ts';
+import { STATUS_METHOD } from './upstream/leader.ts';
+import { isAway } from './upstream/link.ts';
+import { RANGE_METHOD, type Upstream, WATCH_METHOD } from './upstream/upstream.ts';
+import { SplitWatch, type SplitWatchOptions } from './watch/split-watch.ts';
 
 export interface ReplicaMethodsOptions {
   readonly replica: Replica;
@@ -34,96 +46,128 @@ export interface ReplicaMethodsOptions {
   readonly observe: SentObserver;
 }
 
-const TXN = '/etcdserverpb.KV/Txn';
-const WATCH = '/etcdserverpb.Watch/Watch';
-const STATUS = '/etcdserverpb.Maintenance/Status';
-const READS = ['/etcdserverpb.KV/Range', '/etcdserverpb.KV/RangeStream'];
-/** Maintenance calls that concern the copy. */
-const ADMINISTRATION = [
-  '/etcdserverpb.Maintenance/HashKV',
-  '/etcdserverpb.Maintenance/Hash',
-  '/etcdserverpb.Maintenance/Defragment',
-];
+const TXN_METHOD = '/etcdserverpb.KV/Txn';
+const RANGE_STREAM_METHOD = '/etcdserverpb.KV/RangeStream';
 
-/** etcd's default election timeout. After three of them without a leader, calls that require one are ended. */
+/** etcd's default election timeout. After three of them without a leader, streams that require one are ended. */
 const ELECTION_MS = 1000;
+
+type Read = RangeOperation | TxnOperation;
 
 export function replicaMethods(options: ReplicaMethodsOptions): Methods {
   const { replica, upstream, clock } = options;
-  const { member, watchable, revisionWaiters } = replica;
-  const forwarding: ForwardOptions = {
+  const { member, authorizer } = replica;
+  const forwarding = {
+    ...options,
     link: upstream.link,
     identity: upstream.identity,
-    reached: (revision) => revisionWaiters.reached(revision),
-    compacted: () => replica.compactAsUpstream(),
+    reached: (revision: number) => replica.reached(revision),
+    compacted: () => replica.compactions.trySync(),
   };
-  const permits = new ReplicaAuthorizer(replica.rights, upstream);
-  const methods = new Map<string, Method>();
-  for (const [name, { kind }] of METHOD_TABLE) methods.set(name, forwarded(forwarding, name, kind));
-  const checked = preconditions({ member, clock, electionMs: ELECTION_MS });
-  const readOptions = { ...options, member, authorize: () => () => undefined };
-  const reads = new KvReads(readOptions);
-  const readTxn = (request: Bytes): ReturnType<typeof decodeTxn> => {
-    const operation = decodeTxn(request, options.txnOpsMax);
-    checkTxn(operation, options.txnOpsMax);
-    return operation;
-  };
-  const here = new Map<string, Method>([
-    ['/etcdserverpb.KV/Range', { kind: 'unary', handler: (request, call) => reads.range(request, call) }],
-    ['/etcdserverpb.KV/RangeStream', { kind: 'serverStream', handler: rangeStream(readOptions) }],
-    [TXN, { kind: 'unary', handler: (request, call) => reads.txn(readTxn(request), call) }],
-    ...storeMaintenanceMethods(member),
+  const all = new Map(Array.from(METHOD_TABLE, ([name, { kind }]) => [name, forwarded(forwarding, name, kind)]));
+  const forward = (name: string): Method => present(all.get(name), name);
+  const requireLeader = preconditions({ member, clock, electionMs: ELECTION_MS });
+  const adminOnly: Interceptor = (next) => (call) => whenReady(authorizer.checkAdmin(call.context), call, next);
+  const withLeader: Interceptor = (next) => (call) => whenReady(refreshLeader(options, call.context), call, next);
+  return new Map([
+    ...all,
+    ...readMethods(options).map(([name, method]) => {
+      return [name, intercept(name, method, requireLeader, routeRead(options, forward(name)))] as const;
+    }),
+    [WATCH_METHOD, intercept(WATCH_METHOD, splitWatch(options, forward(WATCH_METHOD)), requireLeader)],
+    ...storeMaintenanceMethods(member).map(([name, method]) => {
+      return [name, intercept(name, method, name === STATUS_METHOD ? withLeader : adminOnly)] as const;
+    }),
+    ...healthMethods(options.serving, member),
   ]);
-  const { keys } = replica;
-  const holds = (range: KeyRange): boolean => keys.holds(range);
-  for (const name of READS) {
-    const read = permits.reading(existing(here, name), rangeIn);
-    const isHere = (request: Bytes): boolean => rangeIn(request).every(holds);
-    methods.set(name, keys.isEverything ? read : eitherWay(read, existing(methods, name), isHere));
-  }
-  for (const name of ADMINISTRATION) methods.set(name, permits.administering(existing(here, name)));
-  methods.set(
-    STATUS,
-    permits.describing(existing(here, STATUS), () => replica.lag.isCurrent),
-  );
-  const isTxnHere = (request: Bytes): boolean => !mayWrite(decodeTxn(request)) && rangesInTxn(request).every(holds);
-  methods.set(TXN, eitherWay(permits.reading(existing(here, TXN), rangesInTxn), existing(methods, TXN), isTxnHere));
-  const watch = watchMethod({ ...options, watchable, header: member, access: permits });
-  const watchHere = permits.watching(watch);
-  const reached = (revision: number): Promise<void> => revisionWaiters.reached(revision);
-  const watchAnywhere = (): Method => splitWatch(watchHere, existing(methods, WATCH), { holds, reached });
-  methods.set(WATCH, keys.isEverything ? watchHere : watchAnywhere());
-  for (const name of [...READS, WATCH]) methods.set(name, intercept(name, existing(methods, name), checked));
-  for (const [name, method] of healthMethods(options.serving, member)) methods.set(name, method);
-  return methods;
 }
 
-function existing(methods: ReadonlyMap<string, Method>, name: string): Method {
-  const method = methods.get(name);
-  if (method === undefined) throw new RequestError('notCapable');
-  return method;
+/** The reads of the copy. routeRead has checked permissions, and passes on only transactions that do not write. */
+function readMethods(options: ReplicaMethodsOptions): readonly (readonly [string, Method])[] {
+  const { replica, txnOpsMax } = options;
+  const authorize = (_call: CallContext, read: Read): (() => void) => {
+    // A new copy may have replaced the old one since the call was routed. The client retries, and is forwarded.
+    if (revisionsOf(read).some((revision) => replica.state.lacksKeysAt(revision)))
+      throw new RequestError('leaderChanged');
+    return () => undefined;
+  };
+  const readOptions = { ...options, member: replica.member, authorize };
+  const reads = new KvReads(readOptions);
+  const txn: Method = {
+    kind: 'unary',
+    handler: (request, call) => {
+      const operation = decodeTxn(request, txnOpsMax);
+      checkTxn(operation, txnOpsMax);
+      return reads.txn(operation, call);
+    },
+  };
+  return [
+    [RANGE_METHOD, { kind: 'unary', handler: (request, call) => reads.range(request, call) }],
+    [RANGE_STREAM_METHOD, { kind: 'serverStream', handler: rangeStream(readOptions) }],
+    [TXN_METHOD, txn],
+  ];
 }
 
-/** Answers from the copy if it has the keys, else forwards. */
-function eitherWay(here: Method, upstream: Method, isHere: (request: Bytes) => boolean): Method {
-  if (here.kind === 'unary' && upstream.kind === 'unary') {
-    return {
-      kind: 'unary',
-      handler: (request, call) => (isHere(request) ? here : upstream).handler(request, call),
+/** Forwards what the copy cannot serve, and checks the caller's permissions for the rest. */
+function routeRead({ replica }: ReplicaMethodsOptions, forward: Method): Interceptor {
+  const { authorizer, compactions, keys, state } = replica;
+  const toUpstream = handlerOf(forward);
+  return (next, { name }) =>
+    (call: Call) => {
+      const request = present(call.request, 'a request');
+      const read: Read = name === TXN_METHOD ? decodeTxn(request) : decodeRange(request);
+      if (read.kind === 'txn' && mayWrite(read)) return toUpstream(call);
+      const [ranges, revisions] = [rangesOf(read), revisionsOf(read)];
+      if (!ranges.every((range) => keys.holds(range)) || revisions.some((revision) => state.lacksKeysAt(revision))) {
+        return toUpstream(call);
+      }
+      // A linearizable read must fail at a revision that the cluster has compacted, and a watch does not report that.
+      const isLinearizable = read.kind === 'txn' ? !isSerializable(read) : !read.serializable;
+      const compacted = isLinearizable && revisions.length > 0 ? compactions.sync() : undefined;
+      const permitted = authorizer.checkRead(ranges, call.context);
+      return whenReady(compacted === undefined ? permitted : Promise.all([compacted, permitted]), call, next);
     };
-  }
-  if (here.kind === 'serverStream' && upstream.kind === 'serverStream') {
-    return {
-      kind: 'serverStream',
-      handler: (request, stream, call) => (isHere(request) ? here : upstream).handler(request, stream, call),
-    };
-  }
-  throw new InvariantError('both ways of a call are of one kind');
 }
 
-/** Creates watchers of keys that are not copied at the upstream. */
-function splitWatch(here: Method, upstream: Method, options: Pick<SplitWatchOptions, 'holds' | 'reached'>): Method {
-  if (here.kind !== 'duplex' || upstream.kind !== 'duplex') throw new InvariantError('a watch is a conversation');
-  const split = { ...options, here: here.handler, upstream: upstream.handler };
+/** All ranges that a read may look at, whichever branches run. */
+function rangesOf(operation: Operation): KeyRange[] {
+  if (operation.kind === 'range') return [operation.range];
+  if (operation.kind !== 'txn') return [];
+  const { compare, success, failure } = operation;
+  return [...compare.map(({ range }) => range), ...[...success, ...failure].flatMap(rangesOf)];
+}
+
+/** The revisions that a read names. */
+function revisionsOf(operation: Operation): number[] {
+  if (operation.kind === 'range') return operation.revision > 0 ? [operation.revision] : [];
+  return operation.kind === 'txn' ? [...operation.success, ...operation.failure].flatMap(revisionsOf) : [];
+}
+
+function splitWatch(options: ReplicaMethodsOptions, forward: Method): Method {
+  const { authorizer, keys, member, state, watchable } = options.replica;
+  const local = watchMethod({ ...options, watchable, header: member, access: authorizer });
+  assert(local.kind === 'duplex' && forward.kind === 'duplex', 'Watch is a duplex method');
+  const split: SplitWatchOptions = {
+    local: authorizer.guardWatch(local.handler),
+    forward: forward.handler,
+    keys,
+    state,
+    mayWatch: (call, range) => authorizer.mayWatch(call, range),
+  };
   return { kind: 'duplex', handler: (stream, call) => new SplitWatch(split, stream, call).serve() };
+}
+
+/**
+ * Fetches the leader for Maintenance.Status. With auth enabled, callers get the replica's Status if they get the
+ * upstream's. While the upstream is unreachable everybody gets it, because it says that the replica is behind.
+ */
+async function refreshLeader({ replica, upstream }: ReplicaMethodsOptions, call: CallContext): Promise<void> {
+  if (!replica.lag.isCurrent || upstream.link.current === undefined) return;
+  try {
+    await replica.upstreamLeader.refreshAs(call);
+  } catch (error) {
+    if (!(error instanceof CallError)) throw error;
+    if (replica.permissions.enabled && !isAway(error))
+      throw new CallError(upstream.identity.statusFor(call, error.status));
+  }
 }

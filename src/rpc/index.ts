@@ -17,6 +17,7 @@ export { childrenAsked, prefixOf } from './http/console/key-request.ts';
 export { LEASE_KEYS_MAX, type LeasesAsked, leasesAsked } from './http/console/leases.ts';
 export * from './http/console/member-calls.ts';
 export { consoleSite } from './http/console/site.ts';
+export { firstKeyOf } from './http/first-key.ts';
 export { gatewayExchanges } from './http/gateway/gateway.ts';
 export { gatewayMissing } from './http/gateway/missing.ts';
 export * from './http/probes.ts';

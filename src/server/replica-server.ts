@@ -77,13 +77,16 @@ async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boole
       backend: { ...metrics.backendObserver, cacheBytes, clock, onFailure: fatal },
       responseBytesMax,
       keys: new CopiedKeys(config.prefixes),
-      introduction: config.introduction,
+      copiesHistory: config.copiesHistory,
+      attributes: config.attributes,
       memberId,
       restarts,
       fatal,
     });
     replica = await Promise.race([starting, ending.begun.then(() => undefined)]);
-    if (replica !== undefined) await serve({ config, clock, logger, tls, metrics, upstream, replica, ending });
+    const isReady = await Promise.race([replica?.untilReady().then(() => true), ending.begun.then(() => false)]);
+    if (replica !== undefined && isReady === true)
+      await serve({ config, clock, logger, tls, metrics, upstream, replica, ending });
     const failure = await ending.begun;
     if (failure !== undefined) throw failure;
   } finally {
@@ -136,7 +139,7 @@ async function serve({ config, clock, logger, tls, metrics, upstream, replica, e
   try {
     let isOver = false;
     while (!isOver) {
-      const turnedOn = replica.rights.untilTurnedOn().then(() => false);
+      const turnedOn = replica.permissions.untilEnabled().then(() => false);
       const port = await openClientPort({
         config: server,
         clock,

@@ -1,13 +1,15 @@
 /** With auth on upstream, a replica shows each caller only what the upstream permits. */
 
+import { generateKeyPairSync } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { makeClusterTls } from '../../cluster/certificates/index.ts';
 import { type Client, ClientError, connect, WatchCanceledError } from '../../src/client/index.ts';
 import { takePorts } from '../support/ports.ts';
-import { installed, running, watchraft } from '../support/servers.ts';
+import { running } from '../support/servers.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
-import { replicaOf } from './replicas.ts';
+import { metricOf, replicaOf, UPSTREAM, UPSTREAMS } from './replicas.ts';
 
 const UPSTREAM_PORT = takePorts();
 const REPLICA_PORT = takePorts();
@@ -35,7 +37,7 @@ const rejectionOf = async (call: Promise<unknown>): Promise<string | undefined> 
   );
 
 test('callers have their permissions of the upstream, also after these change', async () => {
-  await using upstream = await running(watchraft, UPSTREAM_PORT);
+  await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
   const endpoints = [upstream.server.endpoint];
   await using anybody = connect({ endpoints });
   await anybody.put('/app/a', '1');
@@ -83,7 +85,40 @@ test('callers have their permissions of the upstream, also after these change', 
   expect(await rejectionOf(alice.get('/app/a', { serializable: true }))).toBe('permissionDenied');
 });
 
-test.each(installed())("a replica's certificate for $name gives its callers no rights", (target) =>
+test.each(UPSTREAMS)('at $name, a watch outlives a change of auth, but not its permission', (target) =>
+  withTemporaryDirectory(async (directory) => {
+    const key = join(directory, 'jwt.key');
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+    await writeFile(key, privateKey.export({ type: 'sec1', format: 'pem' }));
+    const flags = [`--auth-token=jwt,priv-key=${key},sign-method=ES256,ttl=5m`];
+    await using upstream = await running(target, UPSTREAM_PORT, { flags });
+    const endpoints = [upstream.server.endpoint];
+    await using anybody = connect({ endpoints });
+    await addUsers(anybody);
+    await anybody.auth.enable();
+    await using root = connect({ endpoints, credentials: ROOT });
+    const user = `--upstream-user=${COPIER.name}:${COPIER.password}`;
+    await using replica = await running(replicaOf(endpoints, [user]), REPLICA_PORT);
+    await using alice = connect({ endpoints: [replica.server.endpoint], credentials: ALICE });
+    const stream = alice.watchStream();
+    const watch = stream.watch('/app/', { prefix: true });
+    const events = watch[Symbol.asyncIterator]();
+    await watch.created;
+
+    // Any change of auth makes the upstream reject all earlier JWTs. The replica then reads alice's roles.
+    await root.auth.userAdd('bob', 'the-password-of-bob');
+    const roleReads = 'grpc_server_handled_total{grpc_code="OK",grpc_method="RoleGet"[^}]*}';
+    await expect.poll(async () => stream.reconnections + (await metricOf(upstream.server.endpoint, roleReads))).toBe(1);
+    await root.put('/app/a', '1');
+    expect((await events.next()).value?.kv.value.toString()).toBe('1');
+    expect(stream.reconnections).toBe(0);
+
+    await root.auth.roleRevokePermission('app', '/app/', { prefix: true });
+    await expect(events.next()).rejects.toThrow(/permission denied/);
+  }),
+);
+
+test.each(UPSTREAMS)("a replica's certificate for $name gives its callers no permissions", (target) =>
   withTemporaryDirectory(async (directory) => {
     // The client certificate is root's.
     const { flags, client: tls } = await makeClusterTls(directory, ['127.0.0.1']);

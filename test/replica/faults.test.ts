@@ -6,8 +6,8 @@ import { HEALTHY, Link, LinkProxy } from '../../cluster/proxy/index.ts';
 import { type Client, CompactedError, connect } from '../../src/client/index.ts';
 import { takePorts } from '../support/ports.ts';
 import { runProgram } from '../support/run-program.ts';
-import { etcd, hasEtcd, running, watchraft } from '../support/servers.ts';
-import { historyOf, replicaOf } from './replicas.ts';
+import { etcd, hasEtcd, running } from '../support/servers.ts';
+import { historyOf, replicaOf, UPSTREAM } from './replicas.ts';
 
 const UPSTREAM_PORT = takePorts();
 const PROXY_PORT = takePorts();
@@ -27,7 +27,7 @@ const valueOf = async (client: Client, key: string): Promise<string | undefined>
   (await client.get(key, { serializable: true })).kvs[0]?.value.toString();
 
 test('a replica that is cut off serves its copy and says so; later its watchers hear of compactions', async () => {
-  await using upstream = await running(watchraft, UPSTREAM_PORT);
+  await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
   const [forth, back] = [new Link(), new Link()];
   const proxy = await LinkProxy.listen({
     listen: { host: '127.0.0.1', port: PROXY_PORT },
@@ -42,7 +42,7 @@ test('a replica that is cut off serves its copy and says so; later its watchers 
     await client.put('k', 'before');
     await expect.poll(() => readiness(endpoint)).toMatch(/^200/);
     const watch = client.watch('k');
-    const told = watch[Symbol.asyncIterator]().next();
+    const received = watch[Symbol.asyncIterator]().next();
     const later = client.watch('k', { startRevision: 15 })[Symbol.asyncIterator]().next();
     await watch.created;
 
@@ -59,7 +59,7 @@ test('a replica that is cut off serves its copy and says so; later its watchers 
       link.reset();
       link.set(HEALTHY);
     }
-    await expect(told).rejects.toThrow(CompactedError);
+    await expect(received).rejects.toThrow(CompactedError);
     await expect.poll(() => valueOf(client, 'k')).toBe('meanwhile 9');
     await expect.poll(() => readiness(endpoint)).toMatch(/^200/);
     for (let i = 0; i < 4; i++) await client.put('k', `after ${i}`);
@@ -70,7 +70,7 @@ test('a replica that is cut off serves its copy and says so; later its watchers 
 });
 
 test('a replica continues from its data directory, also with an upstream that was killed', async () => {
-  await using upstream = await running(watchraft, UPSTREAM_PORT);
+  await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
   const { endpoint } = upstream.server;
   await using direct = connect({ endpoints: [endpoint] });
   // A replica has the compacted revision on its disk before it serves. Later ones get there a moment later.
@@ -85,7 +85,7 @@ test('a replica continues from its data directory, also with an upstream that wa
   const starting = replicaOf([endpoint]).start(REPLICA_PORT, replica.dataDir);
   await using client = connect({ endpoints: [replica.server.endpoint], deadlineMs: 30_000 });
   const served = await valueOf(client, 'k');
-  const restarted = await watchraft.start(UPSTREAM_PORT, upstream.dataDir);
+  const restarted = await UPSTREAM.start(UPSTREAM_PORT, upstream.dataDir);
   const again = await starting;
   try {
     expect(served).toBe('1');
@@ -125,7 +125,7 @@ test.skipIf(!hasEtcd())('it begins anew when its upstream was restored from an o
 });
 
 test("a member's data directory, another cluster and another program are refused with one line", async () => {
-  await using upstream = await running(watchraft, UPSTREAM_PORT);
+  await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
   const rejection = async (endpoint: string, dataDir: string): Promise<string> => {
     const error = await replicaOf([endpoint])
       .start(REPLICA_PORT, dataDir)
@@ -136,7 +136,7 @@ test("a member's data directory, another cluster and another program are refused
   expect(await rejection(upstream.server.endpoint, upstream.dataDir)).toContain('it belongs to a member');
   await using replica = await running(replicaOf([upstream.server.endpoint]), REPLICA_PORT);
   await replica.server.kill();
-  await using other = await running(watchraft, UPSTREAM_PORT + 6, { flags: ['--initial-cluster-token=other'] });
+  await using other = await running(UPSTREAM, UPSTREAM_PORT + 6, { flags: ['--initial-cluster-token=other'] });
   expect(await rejection(other.server.endpoint, replica.dataDir)).toMatch(
     /"fatal".*it is cluster \w+, and what is here is a copy/,
   );

@@ -9,14 +9,14 @@ import { MemoryLogger } from '../support/memory-logger.ts';
 import { takePorts } from '../support/ports.ts';
 import { running, watchraft } from '../support/servers.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
-import { historyOf, replicaOf, stateOf } from './replicas.ts';
+import { historyOf, replicaOf, stateOf, UPSTREAM } from './replicas.ts';
 
 const UPSTREAM_PORT = takePorts();
 const REPLICA_PORT = takePorts();
 
 test('a new cluster from the copy has every key, revision and lease', () =>
   withTemporaryDirectory(async (directory) => {
-    await using upstream = await running(watchraft, UPSTREAM_PORT);
+    await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
     await using direct = connect({ endpoints: [upstream.server.endpoint] });
     for (let i = 0; i < 50; i++) await direct.put(`key/${i % 20}`, `value ${i}`);
     await direct.compact(30);
@@ -25,7 +25,7 @@ test('a new cluster from the copy has every key, revision and lease', () =>
     await direct.put('leased', 'yes', { lease: lease.id });
     const { revision } = await direct.txn({ success: [put('key/a', '1'), del('key/1'), put('key/b', '2')] });
     await using client = connect({ endpoints: [replica.server.endpoint] });
-    const told = await historyOf(client, 31, revision);
+    const received = await historyOf(client, 31, revision);
     const pairs = await stateOf(client, revision);
 
     const file = replica.dataDir;
@@ -48,7 +48,7 @@ test('a new cluster from the copy has every key, revision and lease', () =>
     const anew = await watchraft.start(UPSTREAM_PORT, dataDir);
     try {
       await using restored = connect({ endpoints: [anew.endpoint] });
-      expect(await historyOf(restored, 31, revision)).toEqual(told);
+      expect(await historyOf(restored, 31, revision)).toEqual(received);
       expect(await stateOf(restored, revision)).toEqual(pairs);
       const { ttl, keys } = await restored.leaseTimeToLive(lease.id, { keys: true });
       expect(ttl).toBeGreaterThan(600);
@@ -60,7 +60,7 @@ test('a new cluster from the copy has every key, revision and lease', () =>
 
 test('a copy of a part of the keys is rejected', () =>
   withTemporaryDirectory(async (directory) => {
-    await using upstream = await running(watchraft, UPSTREAM_PORT);
+    await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
     await using replica = await running(replicaOf([upstream.server.endpoint], ['--prefix=a/']), REPLICA_PORT);
     await replica.server.kill('SIGKILL');
     const server = [`--data-dir=${join(directory, 'new')}`];

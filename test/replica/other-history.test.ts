@@ -1,33 +1,21 @@
-/** A replica notices that its newest revision is another one upstream, and takes no compaction for that. */
+/** A replica notices that its newest revision is another one upstream, and does not mistake a compaction for that. */
 
 import { expect, test } from 'vitest';
-import { ERRORS } from '../../src/base/index.ts';
+import { finish } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { finish } from '../../src/mvcc/index.ts';
-import { LogThrottle } from '../../src/peer/index.ts';
 import { CopiedKeys } from '../../src/replica/copy/copied-keys.ts';
-import { CopiedState } from '../../src/replica/copy/copied-state.ts';
-import { OtherHistoryError, Replicator } from '../../src/replica/copy/replicator.ts';
-import { RevisionWaiters } from '../../src/replica/copy/revision-waiters.ts';
-import { RecordBackend } from '../../src/storage/index.ts';
-import { WatchableStore } from '../../src/watch/index.ts';
-import { MemoryLogger } from '../support/memory-logger.ts';
+import { OtherHistoryError } from '../../src/replica/copy/history-check.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
-import { answer, scriptedUpstream } from './scripted-upstream.ts';
+import { loadState, replicatorOf } from './memory-copy.ts';
+import { reject, respond, scriptedUpstream } from './scripted-upstream.ts';
 
 const clock = new SteppedClock();
 const FIRST = 'a1=1 a2=1 b1=1 b2=1';
 
-async function load(table: MemoryTable): Promise<CopiedState> {
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => expect.fail(String(error)) });
-  return await CopiedState.load(backend, clock);
-}
-
 /** Starts from the table and follows to the end of `history`: revisions from 2 on, 'k=v' a put, 'k' a delete. */
 async function follow(table: MemoryTable, prefix: string, history: readonly string[], compacted = 0): Promise<void> {
-  const state = await load(table);
+  const state = await loadState(clock, table);
   const header = { revision: history.length + 1 };
   const changes = history.flatMap((text, at) =>
     (text.match(/\S+/g) ?? []).map((change) => {
@@ -39,8 +27,8 @@ async function follow(table: MemoryTable, prefix: string, history: readonly stri
   );
   const upstream = scriptedUpstream(clock, {
     range: ({ revision }, listener) => {
-      if (Number(revision) >= compacted) answer(listener, pb.RangeResponse.encode({ header }).finish());
-      else listener.ended({ code: ERRORS.compacted.status, message: ERRORS.compacted.text });
+      if (Number(revision) > 0 && Number(revision) < compacted) reject(listener, 'compacted');
+      else respond(listener, pb.RangeResponse.encode({ header }).finish());
     },
     watch: (request, listener) => {
       const events = changes.filter(({ kv }) => kv.mod_revision >= Number(request.create_request?.start_revision));
@@ -48,24 +36,11 @@ async function follow(table: MemoryTable, prefix: string, history: readonly stri
       listener.message(pb.WatchResponse.encode({ header, events }).finish());
     },
   });
-  const revisionWaiters = new RevisionWaiters(clock, 1000, state.currentRevision);
-  const follower = new Replicator({
-    upstream,
-    clock,
-    logger: new MemoryLogger(),
-    logThrottle: new LogThrottle(clock),
-    keys: new CopiedKeys([prefix]),
-    state,
-    watchable: new WatchableStore(state, clock),
-    revisionWaiters,
-    introduction: '',
-    heard: () => undefined,
-    copyAgain: () => expect.fail('nothing is missing'),
-  });
-  // The upstream answers within this turn, also when it has no new revision.
-  const turn = new Promise((resolve) => void setImmediate(resolve));
-  await Promise.race([follower.run(), turn.then(() => revisionWaiters.reached(header.revision))]);
-  follower.stop();
+  const replicator = replicatorOf({ upstream, clock, state, keys: new CopiedKeys([prefix]) });
+  // The upstream responds within this tick, also when it has no new revision.
+  await Promise.race([replicator.run(), new Promise((resolve) => void setImmediate(resolve))]);
+  expect(state.currentRevision).toBe(header.revision);
+  replicator.stop();
   await state.backend.checkpoint();
 }
 
@@ -76,7 +51,7 @@ test.each([
   ['a', 'a1', 'a2'],
   ['', 'a1', 'a2'],
   ['', 'a1', 'a1 a2'],
-])('with prefix "%s", "%s" is told from "%s"', async (prefix, copied, other) => {
+])('with prefix "%s", "%s" is distinguished from "%s"', async (prefix, copied, other) => {
   const table = new MemoryTable();
   await follow(table, prefix, [FIRST, copied]);
   await expect(follow(table, prefix, [FIRST, other, 'c=1'])).rejects.toThrow(OtherHistoryError);
@@ -90,10 +65,10 @@ test.each(['', 'a'])('with prefix "%s", a compaction may take deletes, but not c
   await follow(table, prefix, [FIRST, 'a3=1', 'c=1'], 3);
 });
 
-test.each([false, true])('a revision from an earlier build is accepted (older digest: %s)', async (hasOlder) => {
+test.each([false, true])('a revision without a digest is accepted (older digest: %s)', async (hasOlder) => {
   const table = new MemoryTable();
   if (hasOlder) await follow(table, 'a', ['b1=1']);
-  const { store, backend } = await load(table);
+  const { store, backend } = await loadState(clock, table);
   finish(store.takeSteps(3, []));
   backend.commit({ index: 3, term: 0 });
   await backend.checkpoint();

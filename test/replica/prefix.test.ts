@@ -3,11 +3,13 @@
 import { expect, test } from 'vitest';
 import { connect, put, textOf, type WatchEvent } from '../../src/client/index.ts';
 import { takePorts } from '../support/ports.ts';
-import { running, watchraft } from '../support/servers.ts';
-import { replicaOf } from './replicas.ts';
+import { running } from '../support/servers.ts';
+import { replicaOf, UPSTREAM } from './replicas.ts';
 
 const UPSTREAM_PORT = takePorts();
 const REPLICA_PORT = takePorts();
+
+const RACES = 100;
 
 async function first(count: number, events: AsyncIterable<WatchEvent>): Promise<string[]> {
   const seen: string[] = [];
@@ -15,8 +17,8 @@ async function first(count: number, events: AsyncIterable<WatchEvent>): Promise<
   return seen;
 }
 
-test('reads, watches and transactions are answered where their keys are', async () => {
-  await using upstream = await running(watchraft, UPSTREAM_PORT);
+test('reads, watches and transactions are served where their keys are', async () => {
+  await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
   await using direct = connect({ endpoints: [upstream.server.endpoint] });
   for (const key of ['/a/1', '/b/1', '/c/1']) await direct.put(key, '1'); // 2, 3, 4
   await direct.compact(3);
@@ -27,16 +29,16 @@ test('reads, watches and transactions are answered where their keys are', async 
   const metrics = await (await fetch(`http://${replica.server.endpoint}/metrics`)).text();
   expect(metrics).toContain('\netcd_debugging_mvcc_keys_total 2\n');
 
-  // One stream has watchers on both sides, created in turns.
+  // One stream has watchers on both sides, created alternately.
   const stream = client.watchStream();
   const keys = ['/a/', '/b/', '/c/', '/', '/a/2', '/b/2'];
   const watches = keys.map((key) => stream.watch(key, { prefix: true, startRevision: 4 }));
   await Promise.all(watches.map(({ created }) => created));
   const counts = [1, 1, 2, 4, 1, 1];
-  const told = Promise.all(watches.map((watch, at) => first(counts[at] ?? 0, watch)));
+  const received = Promise.all(watches.map((watch, at) => first(counts[at] ?? 0, watch)));
   await client.put('/a/2', '2'); // 5
   await client.txn({ success: [put('/b/2', '2'), put('/c/2', '2')] }); // 6
-  expect(await told).toEqual([
+  expect(await received).toEqual([
     ['/a/2 5'],
     ['/b/2 6'],
     ['/c/1 4', '/c/2 6'],
@@ -45,17 +47,28 @@ test('reads, watches and transactions are answered where their keys are', async 
     ['/b/2 6'],
   ]);
 
-  // The progress answer comes when both sides have sent everything.
-  const late = stream.watch('/a/', { prefix: true });
-  const other = stream.watch('/b/', { prefix: true });
-  await Promise.all([late.created, other.created]);
-  const { revision } = await direct.put('/b/3', '3'); // 7
-  const progress = (async () => {
-    for await (const batch of late.batches()) if (batch.events.length === 0) return batch.revision;
-    return 0;
-  })();
-  stream.requestProgress();
-  expect(await progress).toBeGreaterThanOrEqual(revision);
+  // Progress requests race with writes on both sides. No watcher's progress is below what it has received.
+  const racing = ['/a/', '/b/'].map((key) => stream.watch(key, { prefix: true }));
+  await Promise.all(racing.map(({ created }) => created));
+  const last = 6 + 2 * RACES;
+  const positions = racing.map(async (watch) => {
+    const seen: number[] = [];
+    for await (const { revision, events } of watch.batches()) {
+      seen.push(events.at(-1)?.kv.modRevision ?? revision);
+      if (events.length === 0 && revision === last) break;
+    }
+    return seen;
+  });
+  for (let i = 0; i < RACES; i++) {
+    const writes = [direct.put('/a/2', String(i)), direct.put('/b/3', String(i))];
+    stream.requestProgress();
+    await Promise.all(writes);
+  }
+  let isDone = false;
+  const all = Promise.all(positions).finally(() => (isDone = true));
+  await expect.poll(() => (stream.requestProgress(), isDone)).toBe(true);
+  for (const seen of await all) expect(seen).toEqual(seen.toSorted((a, b) => a - b));
+  const { revision } = await direct.put('/b/3', 'last');
   stream.close();
 
   for (const serializable of [true, false]) {
@@ -68,5 +81,5 @@ test('reads, watches and transactions are answered where their keys are', async 
     }
   }
   // A revision without changes to the copied keys arrives too.
-  expect((await client.get('/a/1', { revision: 7 })).revision).toBe(7);
+  expect((await client.get('/a/1', { revision })).revision).toBe(revision);
 });

@@ -2,18 +2,18 @@
 
 import { expect, test } from 'vitest';
 import { SeededPrng } from '../../src/base/index.ts';
-import { connect } from '../../src/client/index.ts';
+import { connect, get } from '../../src/client/index.ts';
 import { FRESH_SEED } from '../support/fresh-seed.ts';
 import { takePorts } from '../support/ports.ts';
-import { installed, running, watchraft } from '../support/servers.ts';
+import { running } from '../support/servers.ts';
 import { RandomWrites } from './random-writes.ts';
-import { historyOf, replicaOf, stateOf } from './replicas.ts';
+import { historyOf, replicaOf, stateOf, UPSTREAM, UPSTREAMS } from './replicas.ts';
 
 const UPSTREAM_PORT = takePorts();
 const FIRST_PORT = takePorts();
 const SECOND_PORT = takePorts();
 
-test.each(installed())('replicas of $name have its history', async (target) => {
+test.each(UPSTREAMS)('replicas of $name have its history', async (target) => {
   await using upstream = await running(target, UPSTREAM_PORT);
   const { endpoint } = upstream.server;
   await using client = connect({ endpoints: [endpoint] });
@@ -45,8 +45,27 @@ test.each(installed())('replicas of $name have its history', async (target) => {
   }
 });
 
+test.each(UPSTREAMS)('a linearizable read fails at a revision that $name has just compacted', async (target) => {
+  await using upstream = await running(target, UPSTREAM_PORT);
+  await using replica = await running(replicaOf([upstream.server.endpoint]), FIRST_PORT);
+  await using direct = connect({ endpoints: [upstream.server.endpoint] });
+  await using client = connect({ endpoints: [replica.server.endpoint] });
+  await direct.put('k', 'first');
+  const reads = [
+    (revision: number) => client.get('k', { revision }),
+    (revision: number) => client.txn({ success: [get('k', { revision })] }),
+  ];
+  for (const read of reads) {
+    const { revision } = await direct.put('k', 'next');
+    await read(revision - 1);
+    await direct.compact(revision);
+    await expect(read(revision - 1)).rejects.toThrow(/compacted/);
+    await read(revision);
+  }
+});
+
 test('a read after a write or a compaction through the same replica sees it', async () => {
-  await using upstream = await running(watchraft, UPSTREAM_PORT);
+  await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
   await using replica = await running(replicaOf([upstream.server.endpoint]), FIRST_PORT);
   await using client = connect({ endpoints: [replica.server.endpoint] });
   for (let i = 0; i < 50; i++) {

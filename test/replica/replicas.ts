@@ -3,11 +3,22 @@
 import { join, resolve } from 'node:path';
 import { ServerProcess } from '../../cluster/process/index.ts';
 import type { Client, KeyValue, WatchEvent } from '../../src/client/index.ts';
-import type { Target } from '../support/servers.ts';
+import { etcd, installed, type Target, watchraft } from '../support/servers.ts';
 
 /** The upstream's port, counted from the replica's. */
 const UPSTREAM_PORT_OFFSET = 10;
 const ENTRY = resolve(import.meta.dirname, '../../dist/cli/main.js');
+
+/** Set by `npm run test:replica`, which runs these tests against each release of etcd. */
+const isEtcdRun = process.env['WATCHRAFT_TEST_UPSTREAM'] === 'etcd';
+/** The upstream of tests that run once, and those of tests that run against both servers. */
+export const UPSTREAM: Target = isEtcdRun ? etcd : watchraft;
+export const UPSTREAMS: readonly Target[] = isEtcdRun ? [etcd] : installed();
+
+export async function metricOf(endpoint: string, name: string): Promise<number> {
+  const text = await (await fetch(`http://${endpoint}/metrics`)).text();
+  return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);
+}
 
 /** A replica of these endpoints, started like any other server. */
 export function replicaOf(upstream: readonly string[], flags: readonly string[] = []): Target {
@@ -51,28 +62,28 @@ export function replicaBefore(upstream: Target): Target {
 
 /** Resolves to the events that a watcher of all keys receives from revision `from` to revision `to`. */
 export async function historyOf(client: Client, from: number, to: number): Promise<string[]> {
-  const told: string[] = [];
+  const received: string[] = [];
   const stream = client.watchStream();
   const watch = stream.watch('', { prefix: true, startRevision: from, prevKv: true });
   for await (const { events } of watch.batches()) {
-    told.push(...events.filter(({ kv }) => kv.modRevision <= to).map(eventText));
+    received.push(...events.filter(({ kv }) => kv.modRevision <= to).map(eventText));
     if ((events.at(-1)?.kv.modRevision ?? 0) >= to) break;
   }
   stream.close();
-  return told;
+  return received;
 }
 
 export function eventText({ type, kv, previous }: WatchEvent): string {
-  return `${type} ${pairText(kv)}${previous === undefined ? '' : ` before: ${pairText(previous)}`}`;
+  return `${type} ${kvText(kv)}${previous === undefined ? '' : ` before: ${kvText(previous)}`}`;
 }
 
-function pairText({ key, value, createRevision, modRevision, version, lease }: KeyValue): string {
+function kvText({ key, value, createRevision, modRevision, version, lease }: KeyValue): string {
   const text = `${Buffer.from(key).toString('latin1')}=${Buffer.from(value).toString('latin1')}`;
   return `${modRevision} ${text} created ${createRevision} version ${version} lease ${lease}`;
 }
 
-/** Resolves to all pairs at a revision. */
+/** Resolves to all keys at a revision. */
 export async function stateOf(client: Client, revision: number): Promise<string[]> {
   const { kvs } = await client.get('', { prefix: true, revision, serializable: true });
-  return kvs.map(pairText);
+  return kvs.map(kvText);
 }

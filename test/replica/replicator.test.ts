@@ -1,116 +1,113 @@
-/** A replica takes revisions from its upstream no faster than its streams can send them, and stops at once. */
+/** A replica stores revisions no faster than its streams can send them, and stops at once. */
 
-import { expect, test } from 'vitest';
-import { EMPTY_BYTES, KEY_INFINITY, Status } from '../../src/base/index.ts';
+import { expect, test, vi } from 'vitest';
+import { EMPTY_BYTES, Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { LogThrottle } from '../../src/peer/index.ts';
-import { CopiedKeys } from '../../src/replica/copy/copied-keys.ts';
-import { CopiedState } from '../../src/replica/copy/copied-state.ts';
-import { Replicator } from '../../src/replica/copy/replicator.ts';
-import { RevisionWaiters } from '../../src/replica/copy/revision-waiters.ts';
+import { Coalescer } from '../../src/replica/upstream/coalescer.ts';
 import type { Upstream } from '../../src/replica/upstream/upstream.ts';
-import { RecordBackend } from '../../src/storage/index.ts';
-import { AUTO_WATCH_ID, CHANNEL_RESPONSES_MAX, PLAIN, WatchableStore } from '../../src/watch/index.ts';
-import { MemoryLogger } from '../support/memory-logger.ts';
+import { UpstreamWatch } from '../../src/replica/upstream/upstream-watch.ts';
+import { WatchableStore } from '../../src/watch/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { signal } from '../support/signal.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
-import { answer, scriptedUpstream } from './scripted-upstream.ts';
+import { loadState, replicatorOf } from './memory-copy.ts';
+import { respond, scriptedUpstream } from './scripted-upstream.ts';
 
-const REVISIONS = 5 * CHANNEL_RESPONSES_MAX;
-const HEADER = { cluster_id: 1, revision: 1 };
+const LAST_REVISION = 600;
+const header = { revision: LAST_REVISION };
+const tick = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
-/** An upstream that answers a watch with many revisions at once. */
+/** An upstream that responds to a watch with many revisions at once. */
 function busyUpstream(clock: SteppedClock, value: Uint8Array = EMPTY_BYTES): Upstream {
   return scriptedUpstream(clock, {
-    range: () => expect.fail('nothing is read'),
+    range: (_, listener) => respond(listener, pb.RangeResponse.encode({ header }).finish()),
     watch: (_, listener) => {
-      listener.message(pb.WatchResponse.encode({ header: HEADER, created: true }).finish());
-      for (let revision = 2; revision < 2 + REVISIONS; revision++) {
+      for (let revision = 2; revision <= LAST_REVISION; revision++) {
         const kv = { key: Buffer.from('k'), mod_revision: revision, create_revision: 2, version: revision - 1, value };
-        listener.message(pb.WatchResponse.encode({ header: HEADER, events: [{ kv }] }).finish());
+        listener.message(pb.WatchResponse.encode({ header, events: [{ kv }] }).finish());
       }
     },
   });
 }
 
-async function following(clock: SteppedClock, upstream: Upstream) {
-  const table = new MemoryTable();
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => expect.fail(String(error)) });
-  const state = await CopiedState.load(backend, clock);
-  const watchable = new WatchableStore(state, clock);
-  const revisionWaiters = new RevisionWaiters(clock, 1000, state.currentRevision);
-  const follower = new Replicator({
-    upstream,
-    clock,
-    logger: new MemoryLogger(),
-    logThrottle: new LogThrottle(clock),
-    keys: new CopiedKeys([]),
-    state,
-    watchable,
-    revisionWaiters,
-    introduction: '',
-    heard: () => undefined,
-    copyAgain: () => expect.fail('nothing is compacted'),
-  });
-  return { table, backend, watchable, revisionWaiters, follower };
-}
-
-test('the channel of a stream that sends never fills up', async () => {
+test('the replicator waits while the pacer says so', async () => {
   const clock = new SteppedClock();
-  const { watchable, revisionWaiters, follower } = await following(clock, busyUpstream(clock));
-  const stream = watchable.newWatchStream({ peer: '', user: '', readable: () => undefined });
-  const range = { key: '\0', end: KEY_INFINITY };
-  stream.watch({ id: AUTO_WATCH_ID, range, startRev: 0, options: PLAIN });
-  let told = 0;
-  let slowest = 0;
-  // It sends a response whenever somebody looks whether it has.
-  watchable.sendTurns = {
-    get given() {
-      slowest = Math.max(slowest, watchable.gauges.slowWatchers);
-      const response = stream.take();
-      told += response?.list.count ?? 0;
-      return response === undefined ? 1 : 0;
+  const state = await loadState(clock);
+  const watchable = new WatchableStore(state, clock);
+  const waits = signal();
+  let sent = (): void => undefined;
+  vi.spyOn(watchable.pace, 'shouldWait').mockImplementation((stored) => stored === 100);
+  vi.spyOn(watchable.pace, 'onceSent').mockImplementation((done) => {
+    sent = done;
+    waits.resolve();
+  });
+  const replicator = replicatorOf({ upstream: busyUpstream(clock), clock, state, watchable });
+  void replicator.run();
+  await waits.promise;
+  await tick();
+  expect(state.currentRevision).toBe(100);
+  sent();
+  await expect.poll(() => state.currentRevision).toBe(LAST_REVISION);
+  replicator.stop();
+});
+
+test('revisions are joined across fragments, and a partial one is never passed on', async () => {
+  const event = (key: string, revision: number): object => ({ kv: { key: Buffer.from(key), mod_revision: revision } });
+  const upstream = scriptedUpstream(new SteppedClock(), {
+    range: () => undefined,
+    watch: (_, listener) => {
+      listener.message(pb.WatchResponse.encode({ fragment: true, events: [event('a', 2), event('b', 3)] }).finish());
+      listener.message(pb.WatchResponse.encode({ fragment: true, events: [event('c', 3), event('d', 4)] }).finish());
+      listener.ended({ code: Status.unavailable, message: 'gone' });
     },
-    wanted: 1,
-  };
-  void follower.run();
-  await revisionWaiters.reached(1 + REVISIONS);
-  while (watchable.sendTurns.given < 1) await Promise.resolve();
-  follower.stop();
-  expect([told, slowest]).toEqual([REVISIONS, 0]);
+  });
+  const watch = await UpstreamWatch.open(upstream, await upstream.link.connected(), 2);
+  const next = async (): Promise<string[]> => Array.from((await watch.next()).changes(), ({ key }) => key);
+  expect([await next(), await next()]).toEqual([['a'], ['b', 'c']]);
+  await expect(next()).rejects.toThrow('gone');
+});
+
+test('a caller never shares a request that was sent before its call', async () => {
+  const responses: (() => void)[] = [];
+  const requests = new Coalescer(() => new Promise<number>((resolve) => responses.push(() => resolve(requests.count))));
+  const [first, ...later] = [requests.next(), requests.next(), requests.next()];
+  responses[0]?.();
+  expect(await first).toBe(1);
+  await tick();
+  responses[1]?.();
+  expect(await Promise.all(later)).toEqual([2, 2]);
 });
 
 test('a replica whose disk is full can be stopped', async () => {
   const clock = new SteppedClock();
-  const { table, backend, follower } = await following(clock, busyUpstream(clock, new Uint8Array(50_000)));
+  const table = new MemoryTable();
+  const state = await loadState(clock, table);
+  const replicator = replicatorOf({ upstream: busyUpstream(clock, new Uint8Array(50_000)), clock, state });
   table.failWrites(Object.assign(new Error('no space left on device'), { code: 'ENOSPC' }));
-  const run = follower.run();
-  while (backend.pressure() === undefined) await new Promise((resolve) => void setImmediate(resolve));
-  follower.stop();
-  await run;
-  await backend.close();
+  const run = replicator.run();
+  while (state.backend.pressure() === undefined) await tick();
+  replicator.stop();
+  await expect(run).resolves.toBeUndefined();
+  await state.backend.close();
 });
 
-test.each(['connects', 'signs in again', 'asks for the revision'])(
+test.each(['connects', 'authenticates again', 'requests the revision'])(
   'a replica stops at once while it %s',
   async (when) => {
     const clock = new SteppedClock();
     const waits = signal();
-    let answered = { connects: 0, 'signs in again': 1 }[when] ?? Infinity;
+    let responses = { connects: 0, 'authenticates again': 1 }[when] ?? Infinity;
     const upstream = scriptedUpstream(clock, {
-      signIn: (listener) => (answered-- > 0 ? answer(listener, EMPTY_BYTES) : waits.resolve()),
-      // Without a revision the member seems to lag.
-      watch: (_, listener) => listener.message(pb.WatchResponse.encode({ created: true }).finish()),
+      authenticate: (listener) => (responses-- > 0 ? respond(listener, EMPTY_BYTES) : waits.resolve()),
+      watch: () => undefined,
       range: () => waits.resolve(),
     });
     if (when !== 'connects') await upstream.link.connected();
-    upstream.refused();
-    const { follower } = await following(clock, upstream);
-    const run = follower.run();
+    upstream.invalidateToken();
+    const replicator = replicatorOf({ upstream, clock, state: await loadState(clock) });
+    const run = replicator.run();
     await waits.promise;
-    follower.stop();
+    replicator.stop();
     upstream.link.close();
     await expect(run).resolves.toBeUndefined();
   },
@@ -123,18 +120,18 @@ test('a connection that is made after the stop is closed', async () => {
   await expect(connecting).rejects.toThrow('the replica stops');
 });
 
-test('a member that goes away during a sign-in is unavailable', async () => {
-  let goesAway = false;
+test('a member that goes down during authentication is unavailable', async () => {
+  let goesDown = false;
   const upstream = scriptedUpstream(new SteppedClock(), {
-    signIn: (listener, connection) => {
-      if (goesAway) connection.close();
-      answer(listener, EMPTY_BYTES);
+    authenticate: (listener, connection) => {
+      if (goesDown) connection.close();
+      respond(listener, EMPTY_BYTES);
     },
     watch: () => undefined,
     range: () => undefined,
   });
   await upstream.link.connected();
-  upstream.refused();
-  goesAway = true;
+  upstream.invalidateToken();
+  goesDown = true;
   await expect(upstream.now()).rejects.toMatchObject({ status: { code: Status.unavailable } });
 });

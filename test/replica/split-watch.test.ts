@@ -1,120 +1,224 @@
-/** A watch id belongs to a side as long as its watcher lives there. */
+/** A split stream with the real watch service on the local side, and a scripted upstream. */
 
-import { expect, test } from 'vitest';
-import type { Bytes } from '../../src/base/index.ts';
-import { decodeWatchRequest } from '../../src/codec/index.ts';
+import { expect, test, vi } from 'vitest';
+import { finish, SeededPrng, Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { SplitWatch } from '../../src/replica/split-watch.ts';
-import type { CallContext, DuplexStream } from '../../src/wire/index.ts';
+import { SplitWatch } from '../../src/replica/watch/split-watch.ts';
+import { watchMethod } from '../../src/rpc/index.ts';
+import { WatchableStore } from '../../src/watch/index.ts';
+import type { CallContext, DuplexHandler, DuplexStream } from '../../src/wire/index.ts';
+import { FakeDuplexStream } from '../rpc/watch/conversation.ts';
+import { SteppedClock } from '../support/stepped-clock.ts';
+import { loadState } from './memory-copy.ts';
 
-const CREATED = { watch_id: 7, created: true };
-const CANCELED = { watch_id: 7, canceled: true };
-const COMPACTED = { ...CANCELED, compact_revision: 3 };
-const REFUSED = { watch_id: -1, created: true, canceled: true };
-const SIDES = [
-  ['here', 'upstream'],
-  ['upstream', 'here'],
-];
-const nothing = (): void => undefined;
+const CALL: CallContext = {
+  method: '/',
+  metadata: new Map(),
+  peer: '',
+  commonName: undefined,
+  cancelled: false,
+  onCancelled: () => undefined,
+  onEnded: () => undefined,
+};
+const PERMIT = { allowsAll: true, reasonToCancel: () => undefined, rejectionOfCreate: () => undefined };
+const BASE = 5;
 
-/** Keys are named after their sides. `got` lists what the sides have received. */
-function split() {
-  const got: string[] = [];
-  const ids: number[] = [];
-  const sides = new Map<string, DuplexStream>();
-  const side = (name: string) => (stream: DuplexStream) => {
-    sides.set(name, stream);
-    stream.onMessage((message) => {
-      const request = decodeWatchRequest(message);
-      got.push(`${name} ${request.kind}`);
-      if (request.kind === 'create') ids.push(request.watchId);
-    });
-    stream.onHalfClose(() => got.push(`${name} end`));
+function describeResponse(bytes: Uint8Array): string {
+  const { watch_id, header, created, canceled, events, fragment, compact_revision } = pb.WatchResponse.decode(bytes);
+  const id = Number(watch_id) === -1 ? 'all' : String(watch_id);
+  if (created) return `${id} ${canceled ? 'rejected' : 'created'}`;
+  if (canceled) return `${id} ${Number(compact_revision) > 0 ? 'compacted' : 'canceled'}`;
+  if (events.length === 0) return `${id} progress ${String(header?.revision)}`;
+  return `${id} events ${events.map(({ kv }) => String(kv?.mod_revision)).join()}${fragment ? '+' : ''}`;
+}
+
+/** The copy has the key `local` from revision 5 on. The upstream numbers its watchers from 100. */
+async function setup() {
+  const clock = new SteppedClock();
+  const state = await loadState(clock);
+  const watchable = new WatchableStore(state, clock);
+  const put = (key: string): void => {
+    const main = state.currentRevision + 1;
+    const kv = { key, createRevision: 2, modRevision: main, version: main - 1, value: Buffer.from('v'), lease: 0n };
+    watchable.notify(main, finish(state.store.takeSteps(main, [kv])));
   };
-  let send: (message: Bytes) => void = nothing;
-  let halfClose = nothing;
-  new SplitWatch(
-    {
-      here: side('here'),
-      upstream: side('upstream'),
-      holds: ({ key }) => key === 'here',
-      reached: () => Promise.resolve(),
-    },
-    {
-      onMessage: (listener) => void (send = listener),
-      onHalfClose: (listener) => void (halfClose = listener),
-      write: () => true,
-      onWritable: nothing,
-      pause: nothing,
-      resume: nothing,
-      end: nothing,
-      fail: nothing,
-    },
-    { onCancelled: () => undefined, onEnded: () => undefined } as unknown as CallContext,
-  ).serve();
+  while (state.currentRevision < BASE) put('local');
+  watchable.start();
+  const local = watchMethod({
+    watchable,
+    clock,
+    prng: new SeededPrng(1),
+    header: { clusterId: 1n, memberId: 1n, term: 1 },
+    progressIntervalMs: 600_000,
+    requestBytesMax: 1_000_000,
+    observe: () => undefined,
+    access: { permitOf: () => PERMIT },
+  }).handler as DuplexHandler;
+  const requests: string[] = [];
+  const closed = vi.fn<() => void>();
+  const mayWatch = vi.fn<() => boolean>(() => true);
+  let upstream: DuplexStream | undefined;
+  const forward: DuplexHandler = (stream, call) => {
+    upstream = stream;
+    call.onCancelled(closed);
+    stream.onMessage((message) => {
+      const { create_request: create, cancel_request: cancel } = pb.WatchRequest.decode(message);
+      if (create) requests.push(`create from ${String(create.start_revision)}`);
+      else requests.push(cancel ? `cancel ${String(cancel.watch_id)}` : 'progress');
+    });
+  };
+  const client = new FakeDuplexStream();
+  const copy = { base: BASE, lacksEventsFrom: (revision: number) => revision > 0 && revision <= BASE };
+  const keys = { holds: ({ key }: { key: string }) => key === 'local' };
+  await new SplitWatch({ local, forward, keys, state: copy, mayWatch }, client, CALL).serve();
+  const send = (request: pb.IWatchRequest): void => client.send(pb.WatchRequest.encode(request).finish());
+  const respond = (response: pb.IWatchResponse, revision = BASE): void =>
+    void upstream?.write(pb.WatchResponse.encode({ header: { revision }, ...response }).finish());
   return {
-    got,
-    ids,
-    halfClose,
-    create: (key: string, id = 7) =>
-      send(pb.WatchRequest.encode({ create_request: { key: Buffer.from(key), watch_id: id } }).finish()),
-    cancel: () => send(pb.WatchRequest.encode({ cancel_request: { watch_id: 7 } }).finish()),
-    answer: (name: string, ...answers: readonly object[]) => {
-      for (const one of answers)
-        sides.get(name)?.write(pb.WatchResponse.encode({ header: { revision: 5 }, ...one }).finish());
+    ...{ client, requests, closed, mayWatch, put, send, respond, state, watchable },
+    endUpstream: () => upstream?.end({ code: Status.unavailable, message: 'gone' }),
+    create: (key: string, fields = {}) => send({ create_request: { key: Buffer.from(key), ...fields } }),
+    events: (watchId: number, revisions: readonly number[], fragment = false) =>
+      respond({ watch_id: watchId, fragment, events: revisions.map((one) => ({ kv: { mod_revision: one } })) }),
+    /** What the client has received since the last call. */
+    received: async (): Promise<string[]> => {
+      for (let i = 0; i < 5; i++) {
+        clock.advance(100);
+        await new Promise((resolve) => void setImmediate(resolve));
+      }
+      return client.written.splice(0).map(describeResponse);
     },
   };
 }
 
-test.each(SIDES)('an id that was refused or cancelled %s can be used %s', (first, second) => {
-  for (const answers of [[REFUSED], [CREATED, COMPACTED]]) {
-    const { got, create, answer } = split();
-    create(first);
-    answer(first, ...answers);
-    create(second);
-    expect(got).toEqual([`${first} create`, `${second} create`]);
-  }
+/** A stream with the local watcher 0 and the forwarded watcher 1. */
+async function mixed(): ReturnType<typeof setup> {
+  const world = await setup();
+  world.create('local');
+  world.create('remote');
+  expect(await world.received()).toEqual(['0 created', '1 created']);
+  expect(world.requests.splice(0)).toEqual([`create from ${BASE + 1}`]);
+  world.respond({ watch_id: 100, created: true });
+  return world;
+}
+
+test('progress is never below an event that a watcher has received', async () => {
+  const { put, send, respond, events, received, requests } = await mixed();
+  events(100, [9]);
+  put('local');
+  send({ progress_request: {} });
+  expect(await received()).toEqual(['1 events 9', '0 events 6', '0 progress 6']);
+  expect(requests).toEqual(['progress']);
+  respond({ watch_id: -1 }, 9);
+  expect(await received()).toEqual(['1 progress 9']);
+
+  // A member that lags.
+  respond({ watch_id: -1 }, 8);
+  respond({ watch_id: 100 }, 8);
+  expect(await received()).toEqual([]);
 });
 
-test.each(SIDES)('an id that is in use %s is refused there, and stays', (first, second) => {
-  const { got, create, cancel, answer } = split();
-  create(first);
-  create(second);
-  answer(first, CREATED, REFUSED);
-  cancel();
-  expect(got).toEqual([`${first} create`, `${first} create`, `${first} cancel`]);
+test.each([false, true])('the whole stream gets progress if both sides agree (event between: %s)', async (between) => {
+  const { put, send, respond, received } = await mixed();
+  send({ progress_request: {} });
+  expect(await received()).toEqual(['0 progress 5']);
+  if (between) put('local');
+  await received();
+  respond({ watch_id: -1 });
+  expect(await received()).toEqual(between ? ['1 progress 5'] : ['1 progress 5', 'all progress 5']);
 });
 
-test.each(SIDES)('an id is used again only after its cancel was answered %s', (first, second) => {
-  const { got, create, cancel, answer } = split();
-  create(first);
-  cancel();
-  create(second);
-  answer(first, CREATED);
-  expect(got).toEqual([`${first} create`, `${first} cancel`]);
-  answer(first, CANCELED);
-  expect(got.at(-1)).toBe(`${second} create`);
+test('a watcher from before the base moves to the copy with its first event after it', async () => {
+  const { create, respond, events, put, received, requests, closed, send } = await setup();
+  create('local', { start_revision: 3 });
+  expect(await received()).toEqual(['1 created']);
+  respond({ watch_id: 100, created: true });
+  events(100, [3, 4]);
+  for (let i = 0; i < 3; i++) put('local');
+  expect([await received(), closed.mock.calls.length]).toEqual([['1 events 3,4'], 0]);
+  events(100, [5, 6]);
+  events(100, [7]);
+  send({ progress_request: {} });
+  expect((await received()).filter((text) => !text.startsWith('1 progress 8'))).toEqual([
+    '1 events 5,6',
+    '1 events 7,8',
+    'all progress 8',
+  ]);
+  expect([requests, closed.mock.calls.length]).toEqual([['create from 3', 'cancel 100'], 1]);
 });
 
-test('the upstream gets the cancel of a watcher that it has ended', () => {
-  const { got, create, cancel, answer } = split();
-  create('upstream');
-  answer('upstream', CREATED, COMPACTED);
-  cancel();
-  expect(got.at(-1)).toBe('upstream cancel');
+test('it stays at the upstream while its token would be rejected here', async () => {
+  const { create, respond, events, received, closed, mayWatch } = await setup();
+  mayWatch.mockReturnValue(false);
+  create('local', { start_revision: 3 });
+  await received();
+  respond({ watch_id: 100, created: true });
+  events(100, [6]);
+  events(100, [7]);
+  expect([await received(), closed.mock.calls.length]).toEqual([['1 events 6', '1 events 7'], 0]);
 });
 
-test('the end of the requests does not overtake one that waits', () => {
-  const { got, create, cancel, halfClose, answer } = split();
-  create('here');
-  cancel();
-  halfClose();
-  answer('here', CREATED);
-  expect(got).toEqual(['here create', 'here cancel', 'here end']);
+test('nothing is sent between the fragments of a response', async () => {
+  const { put, events, received } = await mixed();
+  events(100, [6], true);
+  put('local');
+  expect(await received()).toEqual(['0 events 6']);
+  events(100, [6]);
+  expect(await received()).toEqual(['1 events 6+', '1 events 6']);
 });
 
-test.each([Number.MAX_SAFE_INTEGER, 2 ** 53, 2 ** 62])('automatic ids stay small after the id %d', (id) => {
-  const { ids, create } = split();
-  for (const asked of [7, id, 0, 0]) create('here', asked);
-  expect(ids).toEqual([7, id, 9, 10]);
+test('responses of the upstream wait for a client that does not read', async () => {
+  const { client, events, received } = await mixed();
+  client.credit = 1;
+  for (const revision of [6, 7, 8]) events(100, [revision]);
+  expect(await received()).toEqual(['1 events 6']);
+  client.read();
+  expect(await received()).toEqual(['1 events 7', '1 events 8']);
+});
+
+test('an id is in use on both sides until its watcher ends', async () => {
+  const { create, send, events, received, closed } = await mixed();
+  create('local', { watch_id: 1 });
+  send({ cancel_request: { watch_id: 1 } });
+  create('local', { watch_id: 1 });
+  events(100, [6]);
+  expect(await received()).toEqual(['all rejected', '1 canceled', '1 created']);
+  expect(closed).toHaveBeenCalledOnce();
+});
+
+test('a watcher that is cancelled before the upstream has created it is cancelled there afterwards', async () => {
+  const { create, send, respond, events, received, requests } = await mixed();
+  create('remote', { watch_id: 7 });
+  send({ cancel_request: { watch_id: 7 } });
+  expect(await received()).toEqual(['7 created', '7 canceled']);
+  respond({ watch_id: 101, created: true });
+  events(101, [6]);
+  expect([await received(), requests]).toEqual([[], ['create from 6', 'cancel 101']]);
+});
+
+test.each<[string, pb.IWatchResponse[]]>([
+  ['compacted', [{ created: true }, { canceled: true, compact_revision: 4 }]],
+  ['canceled', [{ watch_id: -1, created: true, canceled: true }]],
+])('a watcher that the upstream ends is %s once, and frees its id', async (how, responses) => {
+  const { create, respond, received } = await setup();
+  create('local', { start_revision: 2, watch_id: 7 });
+  await received();
+  for (const response of responses) respond(response);
+  create('local', { watch_id: 7 });
+  expect(await received()).toEqual([`7 ${how}`, '7 created']);
+});
+
+test('the stream ends with the upstream call, so that the client resumes', async () => {
+  const { client, endUpstream } = await mixed();
+  endUpstream();
+  expect(client.ended).toMatchObject({ code: Status.unavailable });
+});
+
+test('the base of a new copy is not reported as a compaction', async () => {
+  const { client, create, put, state, received } = await setup();
+  for (let i = 0; i < 3; i++) put('local');
+  state.store.compact(8);
+  create('local', { start_revision: 6 });
+  expect(await received()).toEqual(['0 created']);
+  expect(client.ended).toMatchObject({ code: Status.unavailable });
 });

@@ -276,6 +276,11 @@ export class Clients {
         result.revision >= after.revision,
         () => `a read at ${life.member.name} saw revision ${result.revision}; ${after.revision} was known before`,
       );
+      const { compacted } = history.at(after.index);
+      ensure(
+        operation.revision === 0 || operation.revision >= compacted,
+        () => `a read at ${life.member.name} saw revision ${operation.revision} after a compaction at ${compacted}`,
+      );
       this.#nowKnown({ index: 0, revision: result.revision });
     }
     const revision = operation.revision > 0 ? operation.revision : result.revision;

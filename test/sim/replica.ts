@@ -1,13 +1,32 @@
 /**
  * A replica in front of the simulated cluster. It runs the code of src/replica on a simulated disk and calls the
- * services of the members. It is killed, loses power and is cut off from members. Its clients must see the same history
- * as those of the members.
+ * services of the members. It is killed, loses power and is partitioned from members. Its clients must see the same
+ * history as those of the members.
  */
 
-import { below, type Logger, type Prng, pick, present, SeededPrng } from '../../src/base/index.ts';
+import {
+  below,
+  ERRORS,
+  type Logger,
+  type Prng,
+  pick,
+  present,
+  RequestError,
+  SeededPrng,
+} from '../../src/base/index.ts';
+import { encodeKeyValue, type RangeOperation, type RangeResult } from '../../src/mvcc/index.ts';
 import { LogThrottle } from '../../src/peer/index.ts';
-import type { Replica } from '../../src/replica/index.ts';
-import { type CallStatus, INTERNAL, intercept, type Methods } from '../../src/wire/index.ts';
+import type { Replica, Upstream } from '../../src/replica/index.ts';
+import type { ConnectionCall } from '../../src/replica/upstream/link.ts';
+import { decodeRangeResponse, encodeRangeRequest } from '../../src/replica/upstream/messages.ts';
+import {
+  CallError,
+  type CallListener,
+  type CallStatus,
+  INTERNAL,
+  intercept,
+  type Methods,
+} from '../../src/wire/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
 import type { SimulatedClock } from '../support/simulated-clock.ts';
@@ -28,7 +47,7 @@ export interface SimulatedReplicaOptions {
   readonly trace: Trace;
   readonly members: () => readonly SimulatedMember[];
   readonly failed: (error: unknown) => void;
-  /** Called when the process has ended. Its answers will not come. */
+  /** Called when the process has ended. Its responses will not come. */
   readonly ended: (life: ProcessLife) => void;
 }
 
@@ -37,22 +56,23 @@ const PROGRESS_MS = 1000;
 const ELECTION_MS = 1000;
 /** The message that a replica logs when it begins to copy. */
 const COPYING = 'copying the upstream';
+const RANGE = '/etcdserverpb.KV/Range';
 const WATCH = '/etcdserverpb.Watch/Watch';
 
 class ReplicaLife implements ProcessLife {
   readonly member: SimulatedReplica;
   readonly clock: ProcessClock;
   readonly connections = new Set<MemoryConnection>();
+  /** Set when it serves clients. */
   replica: Replica | undefined;
+  node: Reader | undefined;
+  /** The connection of its clients. */
+  clients: MemoryConnection | undefined;
   readonly isStopping = false;
 
   constructor(member: SimulatedReplica, clock: ProcessClock) {
     this.member = member;
     this.clock = clock;
-  }
-
-  get node(): Reader | undefined {
-    return this.replica?.member;
   }
 
   get isOver(): boolean {
@@ -95,7 +115,7 @@ export class SimulatedReplica implements Server {
   hasAll(revision: number, compacted: number): boolean {
     const state = this.life?.replica?.state;
     // A compaction at revision 1 removes nothing, and no read can tell it from none.
-    return state?.currentRevision === revision && Math.max(1, state.compactRevision) >= compacted;
+    return state?.currentRevision === revision && Math.max(1, state.store.compactRevision) >= compacted;
   }
 
   start(): void {
@@ -125,15 +145,17 @@ export class SimulatedReplica implements Server {
       tables: new SlowTables(this.#tables, disk),
       path: '/data',
       backend: { clock, onFailure: ends },
-      keys: new code.replica.CopiedKeys([]),
-      introduction: { name: this.name, clientUrls: [] },
+      keys: new code.replica.CopiedKeys(settings.replicaPrefixes),
+      copiesHistory: below(prng, 4) === 0,
+      attributes: { name: this.name, clientUrls: [] },
       memberId: BigInt(below(prng, 1000) + 1000),
       restarts: false,
       fatal: ends,
     })
-      .then((replica) => {
+      .then(async (replica) => {
+        await replica.untilReady();
         if (life.isOver) return;
-        life.replica = replica;
+        this.#serve(life, replica, upstream);
         trace.note(`${this.name} serves from revision ${replica.state.currentRevision}`);
       })
       .catch(ends);
@@ -146,10 +168,11 @@ export class SimulatedReplica implements Server {
     if (this.life === undefined) return choice < 6 ? this.start() : undefined;
     if (choice === 0) return this.#end(false);
     if (choice === 1) return this.#end(true);
+    if (choice === 4) return this.#replace();
     const member = pick(prng, members());
     if (choice > 6) return this.heal();
     if (choice > 3) return undefined;
-    trace.note(`${this.name} is cut off from ${member.name}`);
+    trace.note(`${this.name} is partitioned from ${member.name}`);
     this.#linkTo(member).isCut = true;
     return undefined;
   }
@@ -163,7 +186,69 @@ export class SimulatedReplica implements Server {
   describe(): string {
     const state = this.life?.replica?.state;
     if (state === undefined) return `${this.name} does not serve`;
-    return `${this.name} has revision ${state.currentRevision}, compacted at ${state.compactRevision}`;
+    return `${this.name} has revision ${state.currentRevision}, compacted at ${state.store.compactRevision}`;
+  }
+
+  /** Begins a call as a client. Undefined while the replica does not serve. */
+  call(path: string, listener: CallListener): ConnectionCall | undefined {
+    return this.life?.clients?.call(path, listener);
+  }
+
+  #serve(life: ReplicaLife, replica: Replica, upstream: Upstream): void {
+    const { clock: world, code, prng, settings } = this.#options;
+    const { clock } = life;
+    const serving = new code.rpc.ServingState(true);
+    const methods = code.replica.replicaMethods({ ...this.#serviceOptions(clock), replica, upstream, serving });
+    life.clients = new MemoryConnection({
+      link: new UpstreamLink(world, new SeededPrng(prng.next()), settings.delayMsMax),
+      here: clock,
+      there: clock,
+      methods,
+      statusOf: (error) => this.#statusOf(error),
+      onOpen: () => undefined,
+      onClosed: () => undefined,
+    });
+    life.connections.add(life.clients);
+    life.replica = replica;
+    const { memberId, watchable } = replica.member;
+    // The method does the ReadIndex, and may forward the read.
+    const range = (operation: RangeOperation): Promise<RangeResult> => this.#range(life, operation);
+    life.node = { memberId, watchable, isLearner: false, readIndex: () => Promise.resolve(), range };
+  }
+
+  #range({ clients }: ReplicaLife, { range, revision, serializable }: RangeOperation): Promise<RangeResult> {
+    return new Promise((resolve, reject) => {
+      const call = present(clients, 'a connection').call(RANGE, {
+        message: (bytes) => {
+          const { header, kvs, more, count } = decodeRangeResponse(bytes);
+          resolve({ kind: 'range', revision: header.revision, kvs: kvs.map(encodeKeyValue), more, count });
+        },
+        ended: (status) =>
+          reject(status.message === ERRORS.compacted.text ? new RequestError('compacted') : new CallError(status)),
+      });
+      call.write(encodeRangeRequest({ range, revision, serializable }));
+      call.end();
+    });
+  }
+
+  /** A new replica takes its place, and copies a cluster that has a history. */
+  #replace(): void {
+    this.#end(false);
+    this.#options.trace.note(`${this.name} loses its disk`);
+    this.#disk = new MemoryDisk();
+    this.#tables = new MemoryTables();
+    this.start();
+  }
+
+  #serviceOptions(clock: ProcessClock) {
+    return {
+      clock,
+      prng: new SeededPrng(this.#options.prng.next()),
+      progressIntervalMs: PROGRESS_MS,
+      requestBytesMax: REQUEST_BYTES_MAX,
+      txnOpsMax: 128,
+      observe: () => undefined,
+    };
   }
 
   #end(losesPower: boolean): void {
@@ -238,23 +323,18 @@ export class SimulatedReplica implements Server {
   #servicesOf(life: Life): Methods {
     const known = this.#services.get(life);
     if (known !== undefined) return known;
-    const { code, prng } = this.#options;
+    const { code } = this.#options;
     const { clock } = life;
     const member = present(life.node, 'a member that serves');
     const { preconditions, Callers, kvMethods, maintenanceMethods, watchMethod } = code.rpc;
     const callers = new Callers({ member, clock, jwt: undefined, usesCertificates: false });
     const options = {
+      ...this.#serviceOptions(clock),
       member,
       callers,
-      clock,
       watchable: member.watchable,
       header: member,
       access: code.rpc.memberWatchAccess(member, callers),
-      prng: new SeededPrng(prng.next()),
-      progressIntervalMs: PROGRESS_MS,
-      requestBytesMax: REQUEST_BYTES_MAX,
-      txnOpsMax: 128,
-      observe: () => undefined,
     };
     const all = new Map([
       ...kvMethods(options),

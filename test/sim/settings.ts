@@ -43,6 +43,8 @@ export interface Settings {
   readonly rejoins: boolean;
   /** In front of the cluster. */
   readonly replicas: number;
+  /** Their --prefix. */
+  readonly replicaPrefixes: readonly string[];
   /** In simulated time. */
   readonly durationMs: number;
   readonly faultEveryMs: number;
@@ -76,7 +78,7 @@ const EMPTIES_DISK = { of: 8, at: 6 } as const;
 /** Another one in eight. */
 const REJOINS = { of: 8, at: 5 } as const;
 const MEMBERSHIP_FAULTS: readonly string[] = ['addMember', 'promote', 'removeMember'];
-/** One in four, not drawn either. */
+/** One in four, not drawn either. Every other of those copies only some prefixes. */
 const HAS_REPLICA = { of: 4, at: 3 } as const;
 
 /** The kind of a seed depends on its remainder by this. */
@@ -109,6 +111,7 @@ export function settingsOf(prng: Prng, { seed, faults }: SettingsOptions): Setti
     rejoins,
     emptiesDisk: faults && seed % EMPTIES_DISK.of === EMPTIES_DISK.at,
     replicas: seed % HAS_REPLICA.of === HAS_REPLICA.at ? 1 : 0,
+    replicaPrefixes: seed % PERIOD === HAS_REPLICA.at ? [] : ['k1', 'k2', 'k5'],
     durationMs: some(3, 9) * 1000,
     faultEveryMs: pick(prng, [100, 200, 400, 800]),
     weights,

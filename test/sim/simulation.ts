@@ -24,8 +24,9 @@ import { type Birth, SimulatedMember, type Surroundings } from './member.ts';
 import type { MemberLog } from './member-log.ts';
 import { Nemesis } from './nemesis.ts';
 import { Operator } from './operator.ts';
-import type { ProcessLife, Reader, Server } from './process.ts';
+import type { ProcessLife, Reader } from './process.ts';
 import { SimulatedReplica } from './replica.ts';
+import { ReplicaWatchers } from './replica-watchers.ts';
 import { type Settings, settingsOf } from './settings.ts';
 import { Trace } from './trace.ts';
 import { ensure, Violation } from './violation.ts';
@@ -79,6 +80,7 @@ export class Simulation {
   readonly #operator: Operator;
   readonly #around: Surroundings;
   readonly #members: SimulatedMember[] = [];
+  readonly #replicaWatchers: ReplicaWatchers;
   readonly #replicas: readonly SimulatedReplica[];
   readonly #stepped = new Set<SimulatedMember>();
   /** 'revision/compacted' -> the hash that all must have. */
@@ -102,8 +104,7 @@ export class Simulation {
     this.#network = new MemoryNetwork(this.#clock, this.#newPrng());
     const members = (): readonly SimulatedMember[] => this.#members;
     const replicas = (): readonly SimulatedReplica[] => this.#replicas;
-    const servers = (): readonly Server[] => [...this.#members, ...this.#replicas];
-    const shared = { settings, trace, members, replicas, servers, failed, history: this.#history };
+    const shared = { settings, trace, members, replicas, servers: members, failed, history: this.#history };
     this.#around = {
       code: settings.isNarrow ? codes.narrow : codes.wide,
       clock: this.#clock,
@@ -142,6 +143,8 @@ export class Simulation {
       const ended = (life: ProcessLife): void => this.#ended(life);
       return new SimulatedReplica({ ...shared, code, clock, ended, prng: this.#newPrng() }, `r${i + 1}`);
     });
+    const replicaPrng = new SeededPrng(settings.replicas > 0 ? this.#newSeed() : 0);
+    this.#replicaWatchers = new ReplicaWatchers({ ...shared, prng: replicaPrng, clock: this.#clock });
   }
 
   async run(): Promise<Outcome> {
@@ -174,6 +177,7 @@ export class Simulation {
     for (const member of this.#members) member.start();
     for (const replica of this.#replicas) {
       replica.start();
+      this.#every(WATCHERS_EVERY_MS, () => this.#isHealed || this.#replicaWatchers.act());
       if (this.#settings.weights.size > 0) this.#every(faultEveryMs, () => this.#isHealed || replica.act());
     }
     for (let i = 0; i < clients; i++) this.#every(thinkMs, () => this.#isHealed || this.#clients.act());
@@ -321,6 +325,7 @@ export class Simulation {
       else this.#diskLoss.heal();
       this.#nemesis.restartDown();
       this.#watchers.hurry();
+      this.#replicaWatchers.finish();
       if (this.#isOfOneMind()) return true;
       if (now >= nextWrite) {
         nextWrite = now + HEALING_WRITE_MS;
@@ -355,6 +360,7 @@ export class Simulation {
       this.#watchers.areWatchedBy(this.#readers, this.#replicas.length) &&
       this.#clients.isQuiet &&
       this.#owners.isQuiet &&
+      this.#replicaWatchers.isQuiet &&
       this.#watchers.isQuiet(this.#readers)
     );
   }
@@ -371,6 +377,7 @@ export class Simulation {
     return [
       ...lines,
       ...replicas,
+      ...this.#replicaWatchers.describeUnquiet(),
       `of ${this.#history.lastIndex} entries`,
       this.#watchers.describeUnquiet(this.#readers),
     ].join('\n');
@@ -408,6 +415,7 @@ export class Simulation {
       renewals: this.#owners.renewed,
       leasesEnded: this.#owners.ended,
       hashes: this.#hashesCompared,
+      replicaProgress: this.#replicaWatchers.progress,
       copies: this.#replicas.reduce((sum, { copies }) => sum + copies, 0),
       snapshots: this.#members.filter(({ snapshots }) => snapshots > 0).length,
     };

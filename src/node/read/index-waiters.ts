@@ -1,6 +1,6 @@
 /**
- * Reads that wait until this member has applied the log up to an index. Mostly this takes milliseconds, but a full disk
- * may hold it up for hours.
+ * Calls that wait until a member has applied the log up to an index, or until a replica has a revision. That usually
+ * takes milliseconds, but a full disk may delay it for hours.
  */
 
 import { type Clock, RequestError, type Timer } from '../../base/index.ts';
@@ -48,6 +48,13 @@ export class IndexWaiters {
       count++;
     }
     if (count > 0) this.#waiters = this.#waiters.slice(count);
+  }
+
+  /** Rejects all waiters with RequestError stopped. */
+  stop(): void {
+    this.#sweep?.cancel();
+    this.#sweep = undefined;
+    for (const { reject } of this.#waiters.splice(0)) reject(new RequestError('stopped'));
   }
 
   #armSweep(): void {

@@ -1,197 +1,99 @@
 /**
- * Finds out what each caller may read. Only the upstream knows users, roles and tokens, and a replica may not be
- * allowed to see them. So it sends a request with the caller's token, for keys at a revision far in the future:
+ * Finds out whether auth is enabled at the upstream, and what each caller may read. Only the upstream knows users,
+ * roles and tokens, and a replica may not be allowed to see them. So it sends a probe with the caller's token: a read
+ * at a revision far in the future.
  *
- *     range /app/x at 2^53    permission denied          the caller may not read it
- *                             that is a future revision  the caller may, and nothing was read to find out
- *
- * One question for each key would be too many. So the replica also asks for the ranges around the key (all keys, /,
- * /app/) and keeps the widest one that is permitted. An answer counts for FRESH_MS and is then renewed. While the
- * upstream cannot be asked, it counts for RELIED_MS.
+ *     range /app/x at 2^53    permission denied    the caller may not read it
+ *                             future revision      the caller may, and nothing was read to find out
  */
 
-import { type Clock, ERRORS, type ErrorCode, type KeyRange, prefixEnd, type Timer } from '../../base/index.ts';
+import { type Clock, ERRORS, type ErrorCode, type KeyRange, type Timer } from '../../base/index.ts';
 import { CallError, type CallMetadata } from '../../wire/index.ts';
 import { EVERYTHING, encodeRangeRequest } from '../upstream/messages.ts';
-import { endOf, type Known, nameOf, WatchedRanges } from './watched-ranges.ts';
+import { RANGE_METHOD, type Upstream } from '../upstream/upstream.ts';
+import { CallerPermissions, FRESH_MS, type PermissionSource } from './caller-permissions.ts';
+import { UserReview } from './user-review.ts';
+import type { Verdict } from './watched-ranges.ts';
 
-/** How long a permission may be used after it was revoked. */
-export const FRESH_MS = 5000;
-/** The same while the upstream cannot be asked. */
-export const RELIED_MS = 30_000;
-
-/** How many callers are remembered. Beyond that, the one that has not asked for the longest time is forgotten. */
+/** Callers that are cached. Beyond that, the least recently used one is evicted. */
 export const CALLERS_MAX = 10_000;
 /** A caller moves to the end at most this often. Deleting and adding one key again and again is slow in a large Map. */
 const MOVE_MS = 1000;
-/** How many answers are remembered for one caller. */
-const RANGES_MAX = 1000;
-/** How many of a key's parts, up to a '/', are asked about. */
-const PARTS_MAX = 6;
+/** The pause after a failed check. */
+const RETRY_MS = 1000;
 
-/** Rejections that concern the caller. Any other error may pass. */
+/** Rejections that concern the caller. Any other error may be transient. */
 const REJECTIONS: readonly ErrorCode[] = ['permissionDenied', 'userEmpty', 'invalidAuthToken', 'oldAuthRevision'];
 
 export interface UpstreamPermissionsOptions {
   readonly clock: Clock;
-  /** Asks the upstream for a range with a caller's token. Rejects with a CallError. */
-  readonly ask: (question: Uint8Array, metadata: CallMetadata) => Promise<unknown>;
-  /** Whether auth was on when the upstream was asked last; undefined if it never was. */
-  readonly wasOn: boolean | undefined;
-  /** Called when it is first known whether auth is on, and when that changes. Resolves when it is saved. */
-  readonly turned: (isOn: boolean) => Promise<void>;
+  readonly upstream: Pick<Upstream, 'now' | 'token' | 'call' | 'callAs' | 'identity'>;
+  /** Whether auth was enabled at the last check; undefined if there was none. */
+  readonly wasEnabled: boolean | undefined;
+  /** Called when it is first known whether auth is enabled, and when that changes. Resolves when it is saved. */
+  readonly changed: (enabled: boolean) => Promise<void>;
 }
 
-/** The permissions of one caller, who is known by a token. */
-export class CallerPermissions {
-  readonly metadata: CallMetadata;
-  /** When it was last moved to the end of the callers. */
-  movedMs = 0;
-  readonly #rights: UpstreamPermissions;
-  /** A cache: any answer may leave it. */
-  #known: Known[] = [];
-  #watched: WatchedRanges | undefined;
-  readonly #asking = new Map<string, Promise<void>>();
-  /** Functions that end the caller's watch streams. They are called when a permission is lost. */
-  readonly #streams = new Set<() => void>();
-
-  constructor(rights: UpstreamPermissions, metadata: CallMetadata) {
-    this.#rights = rights;
-    this.metadata = metadata;
-  }
-
-  /**
-   * Finds out what rejection() needs; returns undefined if that is known. Rejects with a CallError if it cannot be
-   * asked.
-   */
-  learn(range: KeyRange): Promise<void> | undefined {
-    // A rejection is not kept: the caller may have been given the permission just now.
-    const known = this.#find(range, FRESH_MS);
-    if (known !== undefined && known.rejection === undefined) return undefined;
-    const name = nameOf(range);
-    let asking = this.#asking.get(name);
-    if (asking === undefined) {
-      asking = this.#learn(range).finally(() => this.#asking.delete(name));
-      this.#asking.set(name, asking);
-    }
-    return asking;
-  }
-
-  /** The reason why the caller may not read the range; undefined if it is permitted. */
-  rejection(range: KeyRange): ErrorCode | undefined {
-    const known = this.#find(range, RELIED_MS);
-    return known === undefined ? 'permissionDenied' : known.rejection;
-  }
-
-  /** The same for a new watcher. Its permission is renewed until the caller's last stream ends. */
-  rejectionOfWatch(range: KeyRange): ErrorCode | undefined {
-    const known = this.#find(range, RELIED_MS);
-    if (known === undefined) return 'permissionDenied';
-    if (known.rejection !== undefined || !this.isHeld) return known.rejection;
-    return (this.#watched ??= new WatchedRanges()).add(known) ? undefined : 'tooManyRequests';
-  }
-
-  /** Calls `end` when the caller loses a permission. Returns a function that undoes this. */
-  hold(end: () => void): () => void {
-    this.#streams.add(end);
-    return () => {
-      this.#streams.delete(end);
-      if (!this.isHeld) this.#watched = undefined;
-    };
-  }
-
-  get isHeld(): boolean {
-    return this.#streams.size > 0;
-  }
-
-  /**
-   * Asks again for all watched ranges. If one is gone, or cannot be confirmed for too long, the caller's streams end.
-   * Clients then open them anew.
-   */
-  async renew(): Promise<void> {
-    const watched = this.#watched;
-    if (watched === undefined) return;
-    const answers = await watched.renew((range, before) => this.#rights.answer(range, this.metadata, before));
-    this.#known = this.#known.map((known) => {
-      const renewed = watched.get(known.range);
-      return renewed !== undefined && renewed.asOf > known.asOf ? renewed : known;
-    });
-    const oldest = this.#rights.now - RELIED_MS;
-    if (answers.every(({ rejection, asOf }) => rejection === undefined && asOf > oldest)) return;
-    this.#known = [];
-    this.#watched = undefined;
-    for (const end of this.#streams) end();
-  }
-
-  #find(range: KeyRange, ageMax: number): Known | undefined {
-    const oldest = this.#rights.now - ageMax;
-    return this.#known.find(
-      (known) =>
-        known.asOf > oldest && (known.rejection === undefined ? holds(known.range, range) : isSame(known.range, range)),
-    );
-  }
-
-  async #learn(range: KeyRange): Promise<void> {
-    const before = this.#find(range, RELIED_MS);
-    const answers = await Promise.all(around(range).map((one) => this.#rights.answer(one, this.metadata, before)));
-    // The widest range comes first, the requested range last.
-    const answer = answers.find(({ rejection }) => rejection === undefined) ?? answers.at(-1);
-    if (answer === undefined) return;
-    const others = this.#known.filter((known) => !replaces(answer, known));
-    this.#known = [answer, ...others.slice(0, RANGES_MAX - 1)];
-  }
-}
-
-export class UpstreamPermissions {
+export class UpstreamPermissions implements PermissionSource {
+  readonly clock: Clock;
+  readonly review: UserReview;
+  /** Why the last check failed; undefined if it succeeded. */
+  problem: string | undefined;
   readonly #options: UpstreamPermissionsOptions;
   /** All callers by token, sorted by their last request to within MOVE_MS. */
   readonly #callers = new Map<string, CallerPermissions>();
-  readonly #nobody: CallMetadata;
-  /** Whether auth is on at the upstream; undefined until it is known. */
-  #isOn: boolean | undefined;
+  /** Undefined until it is known. */
+  #enabled: boolean | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
-  #onTurnedOn: () => void = () => undefined;
+  #onEnabled: () => void = () => undefined;
 
-  /** `nobody` is the metadata that is sent for callers without a token. */
-  constructor(options: UpstreamPermissionsOptions, nobody: CallMetadata) {
+  constructor(options: UpstreamPermissionsOptions) {
     this.#options = options;
-    this.#nobody = nobody;
-    this.#isOn = options.wasOn;
+    this.clock = options.clock;
+    this.review = new UserReview(options.upstream);
+    this.#enabled = options.wasEnabled;
   }
 
-  /** Whether auth is on, so that permissions count. */
-  get isOn(): boolean {
-    return this.#isOn !== false;
+  /** Whether permissions are checked. They are while it is unknown whether auth is enabled. */
+  get enabled(): boolean {
+    return this.#enabled !== false;
   }
 
-  get now(): number {
-    return this.#options.clock.now();
-  }
-
-  /** Resolves when auth is turned on upstream. Clients must then connect again. Only one caller waits at a time. */
-  untilTurnedOn(): Promise<void> {
+  /** Resolves when auth is enabled at the upstream. Clients must then reconnect. Only one caller waits at a time. */
+  untilEnabled(): Promise<void> {
     return new Promise((resolve) => {
-      this.#onTurnedOn = resolve;
+      this.#onEnabled = resolve;
     });
   }
 
   /** Returns the caller with this token; '' stands for callers without one. */
   caller(token: string, metadata: CallMetadata): CallerPermissions {
-    const known = this.#callers.get(token);
-    const { now } = this;
-    if (known !== undefined && now - known.movedMs < MOVE_MS) return known;
-    const caller = known ?? new CallerPermissions(this, token === '' ? this.#nobody : metadata);
-    if (known === undefined && this.#callers.size >= CALLERS_MAX) this.#forgetOne();
+    const cached = this.#callers.get(token);
+    const now = this.clock.now();
+    if (cached !== undefined && now - cached.movedMs < MOVE_MS) return cached;
+    const { nobody } = this.#options.upstream.identity;
+    const caller = cached ?? new CallerPermissions(this, token, token === '' ? nobody : metadata);
+    if (cached === undefined && this.#callers.size >= CALLERS_MAX) this.#evictOne();
     caller.movedMs = now;
     this.#callers.delete(token);
     this.#callers.set(token, caller);
     return caller;
   }
 
-  /** Begins to check regularly whether auth is on. Resolves after the first attempt. */
-  async start(): Promise<void> {
-    await this.#look();
+  /** Checks whether auth is enabled and renews the permissions of watchers, now and then regularly. */
+  async check(): Promise<void> {
+    try {
+      const { rejection } = await this.probe(EVERYTHING, this.#options.upstream.identity.nobody);
+      this.problem = undefined;
+      await this.#set(rejection !== undefined);
+    } catch (error) {
+      if (!(error instanceof CallError)) throw error;
+      this.problem = error.message;
+    }
+    if (this.enabled) await this.#renewWatchers();
+    const pauseMs = this.problem === undefined ? FRESH_MS : RETRY_MS;
+    if (!this.#isStopped) this.#timer = this.clock.after(pauseMs, () => void this.check());
   }
 
   stop(): void {
@@ -199,75 +101,42 @@ export class UpstreamPermissions {
     this.#timer?.cancel();
   }
 
-  /**
-   * Resolves to the upstream's answer for a range. If the upstream cannot be asked, that is `before`. Without `before`
-   * it rejects with a CallError.
-   */
-  async answer(range: KeyRange, metadata: CallMetadata, before?: Known): Promise<Known> {
-    const asOf = this.now;
+  async probe(range: KeyRange, metadata: CallMetadata, previous?: Verdict): Promise<Verdict> {
+    const asOf = this.clock.now();
     try {
-      const question = { range, revision: Number.MAX_SAFE_INTEGER, limit: 1, countOnly: true, serializable: true };
-      await this.#options.ask(encodeRangeRequest(question), metadata);
+      const request = { range, revision: Number.MAX_SAFE_INTEGER, limit: 1, countOnly: true, serializable: true };
+      await this.#options.upstream.callAs(metadata, RANGE_METHOD, encodeRangeRequest(request));
       return { range, rejection: undefined, asOf };
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
       if (error.message === ERRORS.futureRevision.text) return { range, rejection: undefined, asOf };
       const rejection = REJECTIONS.find((code) => ERRORS[code].text === error.message);
       if (rejection !== undefined) return { range, rejection, asOf };
-      if (before !== undefined) return before;
+      if (previous !== undefined) return previous;
       throw error;
     }
   }
 
-  async #look(): Promise<void> {
-    try {
-      const { rejection } = await this.answer(EVERYTHING, this.#nobody);
-      await this.#set(rejection !== undefined);
-    } catch {
-      // The last known state stays. A lost connection is logged elsewhere.
-    }
-    if (this.isOn) {
-      const held = [...this.#callers.values()].filter(({ isHeld }) => isHeld);
-      await Promise.all(held.map((caller) => caller.renew().catch(() => undefined)));
-    }
-    if (!this.#isStopped) this.#timer = this.#options.clock.after(FRESH_MS, () => void this.#look());
+  async #renewWatchers(): Promise<void> {
+    let revision: Promise<number | undefined> | undefined;
+    const authRevision = (): Promise<number | undefined> => (revision ??= this.review.authRevision());
+    const watching = [...this.#callers.values()].filter(({ hasStreams }) => hasStreams);
+    await Promise.all(watching.map((caller) => caller.renew(authRevision)));
   }
 
-  async #set(isOn: boolean): Promise<void> {
-    if (isOn === this.#isOn) return;
-    const wasOff = this.#isOn === false;
-    this.#isOn = isOn;
-    if (wasOff) this.#onTurnedOn();
-    await this.#options.turned(isOn);
+  async #set(enabled: boolean): Promise<void> {
+    if (enabled === this.#enabled) return;
+    const wasDisabled = this.#enabled === false;
+    this.#enabled = enabled;
+    if (wasDisabled) this.#onEnabled();
+    await this.#options.changed(enabled);
   }
 
-  #forgetOne(): void {
+  #evictOne(): void {
     for (const [token, caller] of this.#callers) {
-      if (caller.isHeld) continue;
+      if (caller.hasStreams) continue;
       this.#callers.delete(token);
       return;
     }
   }
 }
-
-/** A permission replaces the answers within it. A rejection says nothing of those, but ends permissions around it. */
-function replaces(answer: Known, known: Known): boolean {
-  if (answer.rejection === undefined) return holds(answer.range, known.range);
-  return known.rejection === undefined ? holds(known.range, answer.range) : isSame(known.range, answer.range);
-}
-
-/** Returns the ranges to ask about: all keys, each prefix of the key that ends with '/', and the range itself. */
-function around(range: KeyRange): KeyRange[] {
-  const wider = [EVERYTHING];
-  let at = range.key.indexOf('/');
-  for (let parts = 0; at >= 0 && parts < PARTS_MAX; parts++) {
-    const prefix = range.key.slice(0, at + 1);
-    wider.push({ key: prefix, end: prefixEnd(prefix) });
-    at = range.key.indexOf('/', at + 1);
-  }
-  return [...wider.filter((one) => holds(one, range) && !isSame(one, range)), range];
-}
-
-const holds = (outer: KeyRange, inner: KeyRange): boolean => outer.key <= inner.key && endOf(outer) >= endOf(inner);
-
-const isSame = (a: KeyRange, b: KeyRange): boolean => a.key === b.key && a.end === b.end;

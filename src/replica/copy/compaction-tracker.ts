@@ -1,34 +1,42 @@
 /**
- * Finds out what the upstream has compacted, so that the replica compacts it too. A watch does not report compactions.
- * So the replica reads at its own oldest revision. When the upstream rejects that as compacted, the answer to a watch
- * from there names the oldest revision that is left.
+ * Compacts the copy as the upstream is compacted. A watch does not report compactions, so the replica reads at its own
+ * oldest revision. If the upstream rejects that, a binary search finds the oldest revision that it still has.
  */
 
-import type { Clock, Timer } from '../../base/index.ts';
+import { type Clock, RequestError, type Timer } from '../../base/index.ts';
 import { CallError } from '../../wire/index.ts';
-import { type CopyOptions, oldestRevision } from './copy-state.ts';
+import { Coalescer } from '../upstream/coalescer.ts';
+import type { Upstream } from '../upstream/upstream.ts';
 
-const LOOK_EVERY_MS = 5000;
+const CHECK_EVERY_MS = 5000;
 
-export interface CompactionTrackerOptions extends Omit<CopyOptions, 'connection'> {
+export interface CompactionTrackerOptions {
+  readonly upstream: Pick<Upstream, 'now' | 'retains'>;
   readonly clock: Clock;
-  /** Returns the oldest revision of the copy. */
+  /** The oldest revision of the copy. */
   readonly compactRevision: () => number;
-  /** Called with the oldest revision that the upstream still has. */
-  readonly compacted: (revision: number) => void;
+  /** Compacts the copy once it has that revision. Rejects with RequestError if that takes too long. */
+  readonly compact: (revision: number) => Promise<void>;
 }
 
 export class CompactionTracker {
-  readonly #options: CompactionTrackerOptions;
+  readonly #clock: Clock;
+  readonly #checks: Coalescer<void>;
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(options: CompactionTrackerOptions) {
-    this.#options = options;
+  constructor({ upstream, clock, compactRevision, compact }: CompactionTrackerOptions) {
+    this.#clock = clock;
+    this.#checks = new Coalescer(async () => {
+      const known = Math.max(1, compactRevision());
+      const found = await findCompactRevision(upstream, known);
+      if (found > known) await compact(found);
+    });
   }
 
   start(): void {
-    this.#later();
+    if (this.#isStopped) return;
+    this.#timer = this.#clock.after(CHECK_EVERY_MS, () => void this.trySync().then(() => this.start()));
   }
 
   stop(): void {
@@ -36,21 +44,32 @@ export class CompactionTracker {
     this.#timer?.cancel();
   }
 
-  /** Asks now. Resolves when the result has been passed on. */
-  async look(): Promise<void> {
-    const { upstream, compactRevision, compacted } = this.#options;
-    const connection = upstream.link.current;
-    if (connection === undefined) return;
-    try {
-      compacted(await oldestRevision({ ...this.#options, connection }, Math.max(1, compactRevision())));
-    } catch (error) {
-      // The next look asks again. A lost connection is logged elsewhere.
-      if (!(error instanceof CallError)) throw error;
-    }
+  /** Resolves when the copy has every compaction that was acknowledged before the call. */
+  sync(): Promise<void> {
+    return this.#checks.next();
   }
 
-  #later(): void {
-    if (this.#isStopped) return;
-    this.#timer = this.#options.clock.after(LOOK_EVERY_MS, () => void this.look().then(() => this.#later()));
+  /** Also resolves if the upstream is unreachable or the copy is behind. The next check catches up. */
+  async trySync(): Promise<void> {
+    try {
+      await this.sync();
+    } catch (error) {
+      if (!(error instanceof CallError || error instanceof RequestError)) throw error;
+    }
   }
+}
+
+/**
+ * Resolves to the oldest revision from `known` on that the upstream has. If it compacts during the search, the result
+ * lies between the old and the new compact revision. Rejects with a CallError.
+ */
+export async function findCompactRevision(upstream: Pick<Upstream, 'now' | 'retains'>, known: number): Promise<number> {
+  if (await upstream.retains(known)) return known;
+  let [compacted, retained] = [known, (await upstream.now()).revision];
+  while (retained - compacted > 1) {
+    const middle = Math.floor((compacted + retained) / 2);
+    if (await upstream.retains(middle)) retained = middle;
+    else compacted = middle;
+  }
+  return retained;
 }

@@ -1,50 +1,58 @@
 /**
- * Measures how far the copy is behind the upstream. It asks the upstream for its revision every second. So a replica
- * that is cut off notices it, and one whose upstream is idle counts as current.
+ * Measures the replication lag. It requests the upstream's revision every second, so a partitioned replica notices it,
+ * and one whose upstream is idle counts as current.
  *
- *     question at 10.0 s: revision 41    41 is here at 10.1 s    -> current as of 10.0 s
- *     question at 11.0 s: no answer                              -> at 14.0 s the copy is 4 s behind
+ *     request at 10.0 s: revision 41    41 is stored at 10.1 s    -> current as of 10.0 s
+ *     request at 11.0 s: no response                              -> at 14.0 s the lag is 4 s
  */
 
-import type { Clock, Timer } from '../../base/index.ts';
+import { type Clock, RequestError, type Timer } from '../../base/index.ts';
+import { CallError } from '../../wire/index.ts';
+import { Coalescer } from '../upstream/coalescer.ts';
 import type { UpstreamHeader } from '../upstream/messages.ts';
-import type { RevisionWaiters } from './revision-waiters.ts';
 
-const ASK_EVERY_MS = 1000;
+const CHECK_EVERY_MS = 1000;
 
-/** A copy counts as current for this long after the last check: a question and its answer may take as long. */
-export const CURRENT_WITHIN_MS = 3000;
+/** A copy counts as current for this long after the last check: a request and its response may take as long. */
+const CURRENT_WITHIN_MS = 3000;
+
+export interface LagOptions {
+  readonly clock: Clock;
+  /** A linearizable read at the upstream. Rejects with a CallError. */
+  readonly now: () => Promise<UpstreamHeader>;
+  /** Resolves when the copy has the revision. Rejects with RequestError timeout. */
+  readonly reached: (revision: number) => Promise<void>;
+  /** Called when the upstream is first seen in a term. */
+  readonly newTerm: () => void;
+}
 
 export class Lag {
-  readonly #clock: Clock;
-  readonly #ask: () => Promise<UpstreamHeader>;
-  readonly #revisionWaiters: RevisionWaiters;
+  /** The newest known revision of the upstream, and its term. */
+  upstreamRevision = 0;
+  term = 0;
+  /** Why the last request for the revision failed; undefined if it succeeded. */
+  problem: string | undefined;
+  readonly #options: LagOptions;
+  readonly #requests: Coalescer<number>;
   #currentAsOf: number;
-  #revision = 0;
-  #term = 0;
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(clock: Clock, ask: () => Promise<UpstreamHeader>, revisionWaiters: RevisionWaiters) {
-    this.#clock = clock;
-    this.#ask = ask;
-    this.#revisionWaiters = revisionWaiters;
-    // A new replica does not count as current before its first check.
-    this.#currentAsOf = clock.now() - CURRENT_WITHIN_MS;
+  constructor(options: LagOptions) {
+    this.#options = options;
+    this.#requests = new Coalescer(() => this.#request());
+    // A replica does not count as current before its first check.
+    this.#currentAsOf = options.clock.now() - CURRENT_WITHIN_MS;
   }
 
-  /** The newest known revision of the upstream. */
-  get upstreamRevision(): number {
-    return this.#revision;
-  }
-
-  get term(): number {
-    return this.#term;
+  /** Requests for the upstream's revision since the start. */
+  get requests(): number {
+    return this.#requests.count;
   }
 
   /** Milliseconds since the copy last had everything, or since the start. 0 while it is current. */
   get milliseconds(): number {
-    const behind = this.#clock.now() - this.#currentAsOf;
+    const behind = this.#options.clock.now() - this.#currentAsOf;
     return behind < CURRENT_WITHIN_MS ? 0 : Math.round(behind);
   }
 
@@ -52,13 +60,29 @@ export class Lag {
     return this.milliseconds === 0;
   }
 
-  heard({ revision, term }: UpstreamHeader): void {
-    this.#revision = Math.max(this.#revision, revision);
-    this.#term = Math.max(this.#term, term);
+  /** The replica's ReadIndex: a revision that has everything acknowledged before the call. Rejects with a CallError. */
+  readIndex(): Promise<number> {
+    return this.#requests.next();
+  }
+
+  /** Checks once whether the copy catches up with the upstream. */
+  async check(): Promise<'current' | 'behind' | 'unreachable'> {
+    const { clock, reached } = this.#options;
+    const began = clock.now();
+    try {
+      await reached(await this.readIndex());
+    } catch (error) {
+      if (error instanceof CallError) return 'unreachable';
+      if (error instanceof RequestError) return 'behind';
+      throw error;
+    }
+    this.#currentAsOf = Math.max(this.#currentAsOf, began);
+    return 'current';
   }
 
   start(): void {
-    void this.#look();
+    if (this.#isStopped) return;
+    this.#timer = this.#options.clock.after(CHECK_EVERY_MS, () => void this.check().then(() => this.start()));
   }
 
   stop(): void {
@@ -66,16 +90,19 @@ export class Lag {
     this.#timer?.cancel();
   }
 
-  async #look(): Promise<void> {
-    const asked = this.#clock.now();
+  async #request(): Promise<number> {
     try {
-      const header = await this.#ask();
-      this.heard(header);
-      await this.#revisionWaiters.reached(header.revision);
-      this.#currentAsOf = asked;
-    } catch {
-      // The cause is logged where the connection is lost.
+      const { revision, term } = await this.#options.now();
+      this.problem = undefined;
+      this.upstreamRevision = Math.max(this.upstreamRevision, revision);
+      if (term > this.term) {
+        this.term = term;
+        this.#options.newTerm();
+      }
+      return revision;
+    } catch (error) {
+      if (error instanceof CallError) this.problem = error.message;
+      throw error;
     }
-    if (!this.#isStopped) this.#timer = this.#clock.after(ASK_EVERY_MS, () => void this.#look());
   }
 }

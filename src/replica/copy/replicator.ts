@@ -1,46 +1,28 @@
 /**
- * Follows the upstream: holds one watch there, stores each revision that arrives, and notifies the replica's watchers.
+ * Keeps the copy up to date: it holds one watch at the upstream, stores each revision that arrives, and notifies the
+ * replica's watchers. After a lost watch:
  *
- *     copy on disk at r    watch from r | r: is it still what we have? | r+1, r+2, ...
- *                                       | compacted at c > r           -> copy anew at c
- *                                       | r is something else          -> another history: the replica begins anew
- *
- * The watch begins at the newest revision of the copy, so that both can be compared. An upstream that was restored to
- * an older state may have given the same number to another change.
+ *     copy at r    watch from r | r equals ours         -> continue with r+1, r+2, ...
+ *                               | r was compacted       -> make a new copy
+ *                               | r is something else   -> another history: the replica restarts
  */
 
-import { type Clock, ERRORS, type Logger, present } from '../../base/index.ts';
-import { decodeKeyValue, type KeyValue, type RevisionEvents } from '../../mvcc/index.ts';
-import { nextTick, pause, Slices } from '../../node/index.ts';
+import type { Clock, Logger } from '../../base/index.ts';
+import { KEYS_PER_STEP, type KeyValue } from '../../mvcc/index.ts';
 import { Interruption, type LogThrottle } from '../../peer/index.ts';
+import { nextTick, pause, Slices } from '../../scheduler/index.ts';
 import { BackendFailedError } from '../../storage/index.ts';
-import { CHANNEL_RESPONSES_MAX, type WatchableStore } from '../../watch/index.ts';
+import type { WatchableStore } from '../../watch/index.ts';
 import { CallError } from '../../wire/index.ts';
 import type { Connection } from '../upstream/link.ts';
-import { EVERYTHING, type UpstreamHeader } from '../upstream/messages.ts';
 import { isStaleToken, type Upstream } from '../upstream/upstream.ts';
-import { CompactedUpstreamError, UpstreamWatch } from '../upstream/upstream-watch.ts';
+import { CompactedUpstreamError, UpstreamRevision, UpstreamWatch } from '../upstream/upstream-watch.ts';
 import type { CopiedKeys } from './copied-keys.ts';
 import type { CopiedState } from './copied-state.ts';
-import { digestOf, saveDigest, savedDigest } from './revision-digest.ts';
-import type { RevisionWaiters } from './revision-waiters.ts';
+import { checkHistory, OtherHistoryError, saveDigest } from './history-check.ts';
 
 /** The pause between a lost watch and the next one. */
 const RETRY_MS = 100;
-
-/**
- * How many revisions are stored before the streams send what their watchers were told. A stream's channel has room for
- * twice as many.
- */
-const REVISIONS_MAX = CHANNEL_RESPONSES_MAX / 2;
-
-/** How long the next revisions wait for the streams. With a million streams it would take too long. */
-const SENDING_MS_MAX = 50;
-
-/** The upstream has another history than the one that was copied: it was restored from a backup, or made anew. */
-export class OtherHistoryError extends Error {
-  override readonly name = 'OtherHistoryError';
-}
 
 export interface ReplicatorOptions {
   readonly upstream: Upstream;
@@ -49,42 +31,42 @@ export interface ReplicatorOptions {
   readonly logThrottle: LogThrottle;
   readonly keys: CopiedKeys;
   readonly state: CopiedState;
-  readonly watchable: WatchableStore;
-  readonly revisionWaiters: RevisionWaiters;
+  readonly watchable: Pick<WatchableStore, 'notify' | 'afterNotified' | 'pace'>;
   /** Describes this replica to the upstream. */
   readonly introduction: string;
-  /** Called with the header of an answer from the upstream. */
-  readonly heard: (header: UpstreamHeader) => void;
-  /**
-   * Called when the upstream has compacted revisions that the copy still needs. Replaces the copy by one made at the
-   * oldest revision that is left.
-   */
-  readonly copyAgain: () => Promise<void>;
+  /** Called when a revision is stored. */
+  readonly stored: (revision: number) => void;
+  /** Whether a new copy is better than catching up with this many revisions. */
+  readonly prefersCopy: (lag: number) => boolean;
+  /** Replaces the copy by a new one. Resolves to the watch that continues it. */
+  readonly copyAgain: () => Promise<UpstreamWatch>;
 }
 
 export class Replicator {
   readonly #options: ReplicatorOptions;
   #watch: UpstreamWatch | undefined;
   #isStopped = false;
-  /** Ends long waits: for an upstream that does not answer, or for room on the disk. */
+  /** Ends long waits: for an upstream that does not respond, or for free disk space. */
   readonly #interruption = new Interruption();
   /** True while a large revision is stored in steps. */
   #isMidRevision = false;
-  /** Revisions that were stored since the streams had their turns. */
-  #unsent = 0;
 
   constructor(options: ReplicatorOptions) {
     this.#options = options;
   }
 
-  /** Whether there is a watch at the upstream. */
+  /** Whether the watch at the upstream is running. */
   get isFollowing(): boolean {
-    return this.#watch !== undefined;
+    return this.#watch?.isRunning === true;
   }
 
-  /** Follows until it is stopped. Rejects with OtherHistoryError, or with an error of the copy. */
-  async run(): Promise<void> {
+  /**
+   * Follows until it is stopped, at first with the watch of a new copy if there is one. Rejects with OtherHistoryError,
+   * or with an error of the copy.
+   */
+  async run(watch?: UpstreamWatch): Promise<void> {
     const { upstream, clock } = this.#options;
+    this.#watch = watch;
     while (!this.#isStopped) {
       let connection: Connection | undefined;
       try {
@@ -93,15 +75,16 @@ export class Replicator {
       } catch (error) {
         if (this.#isStopped) return;
         if (connection === undefined) throw error;
+        this.#closeWatch();
         this.#recover(connection, error);
+        await pause(clock, RETRY_MS);
       }
-      await pause(clock, RETRY_MS);
     }
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#watch?.close();
+    this.#closeWatch();
     this.#interruption.interrupt(new Error('the replica stops'));
   }
 
@@ -114,29 +97,33 @@ export class Replicator {
     if (!this.#isMidRevision) backend.commit({ index: currentRevision, term: 0 });
   }
 
+  #closeWatch(): void {
+    this.#watch?.close();
+    this.#watch = undefined;
+  }
+
   async #followOrCopy(connection: Connection): Promise<void> {
     const { logger, copyAgain } = this.#options;
     try {
-      await this.#follow(connection);
+      if (this.#watch === undefined) await this.#resume(connection);
+      else await this.#follow(this.#watch);
     } catch (error) {
       if (!(error instanceof CompactedUpstreamError)) throw error;
-      logger.warn('the upstream has compacted what was to come next; copying it anew', {
+      logger.warn('the upstream has compacted revisions that the copy lacks; copying it again', {
         'compact-revision': error.revision,
       });
-    } finally {
-      this.#watch?.close();
-      this.#watch = undefined;
     }
-    if (!this.#isStopped) await this.#interruption.unless(copyAgain());
+    this.#closeWatch();
+    if (!this.#isStopped) this.#watch = await this.#interruption.unless(copyAgain());
   }
 
-  /** Logs an error that may pass. Throws any other. */
+  /** Logs a transient error. Throws any other. */
   #recover(connection: Connection, error: unknown): void {
     const { upstream, logger, logThrottle } = this.#options;
-    // The upstream compacted again while it was copied.
+    // The upstream compacted again during the copy.
     if (error instanceof CompactedUpstreamError) return;
     if (error instanceof BackendFailedError && error.isOutOfSpace) {
-      logThrottle.make('no room', () => logger.warn('there is no room on the disk for another copy', { error }));
+      logThrottle.make('no space', () => logger.warn('there is no room on the disk for another copy', { error }));
       return;
     }
     if (!(error instanceof CallError)) throw error;
@@ -144,151 +131,72 @@ export class Replicator {
     logThrottle.make(`${endpoint} ${error.message}`, () =>
       logger.warn('lost the watch upstream; opening another one', { endpoint, error }),
     );
-    if (isStaleToken(error)) upstream.refused();
+    if (isStaleToken(error)) upstream.invalidateToken();
     else upstream.link.leave(connection);
   }
 
-  async #follow(connection: Connection): Promise<void> {
-    const { upstream, state, introduction } = this.#options;
-    const from = Math.max(state.currentRevision, 1);
-    const watch = await this.#interruption.unless(UpstreamWatch.open(upstream, connection, from, introduction));
-    this.#watch = watch;
-    let isChecked = false;
-    let changes: KeyValue[] = [];
-    while (!this.#isStopped) {
-      const answer = await watch.next();
-      if (answer.created) await this.#begun(answer.header);
-      for (const change of answer.changes) changes.push(change);
-      // What has arrived together is stored together. Then the watchers are told of it with fewer messages.
-      if (answer.isFragment || changes.length === 0 || watch.hasNext) continue;
-      if (!isChecked) changes = await this.#interruption.unless(this.#check(changes));
-      isChecked = true;
-      await this.#takeAll(changes);
-      changes = [];
-    }
-  }
-
-  async #begun(header: UpstreamHeader): Promise<void> {
-    const { upstream, logger, state, heard } = this.#options;
-    heard(header);
-    if (header.revision < state.currentRevision) {
-      // This member may only lag behind. A linearizable read tells.
-      const { revision } = await this.#interruption.unless(upstream.now());
-      if (revision < state.currentRevision) {
-        throw new OtherHistoryError(`the upstream has gone back from revision ${state.currentRevision} to ${revision}`);
-      }
-    }
-    logger.info('following the upstream', { endpoint: upstream.link.endpoint, revision: state.currentRevision });
-  }
-
-  /** Removes the revision that the copy already has. Throws OtherHistoryError if the upstream's is a different one. */
-  async #check(changes: KeyValue[]): Promise<KeyValue[]> {
-    const { state, keys } = this.#options;
-    const { currentRevision, backend } = state;
-    const there = changes.filter(({ modRevision }) => modRevision === currentRevision);
-    const held = there.filter(({ key }) => keys.has(key));
-    const here = state.eventsOf(currentRevision).map(({ kv }) => decodeKeyValue(kv));
-    const saved = savedDigest(backend, currentRevision);
-    const isEqual = saved === undefined ? digestOf(here) === digestOf(held) : saved === digestOf(there);
-    // A compaction at this revision may have taken its deletes on either side, but not its puts.
-    if (!haveSamePuts(here, held) || !(isEqual || (await this.#isCompactedUpstream(currentRevision)))) {
-      throw new OtherHistoryError(`revision ${currentRevision} of the upstream is another one than what was copied`);
-    }
-    if (saved === undefined && !keys.isEverything && !this.#isStopped) {
-      saveDigest(backend, currentRevision, there);
-      this.commit();
-    }
-    return changes.filter(({ modRevision }) => modRevision > currentRevision);
-  }
-
-  /** Whether the upstream has compacted at `revision` or later. The read is linearizable: this member may lag. */
-  async #isCompactedUpstream(revision: number): Promise<boolean> {
-    const range = { key: EVERYTHING.key, end: undefined };
-    try {
-      await this.#options.upstream.range({ range, revision: revision - 1, countOnly: true });
-      return false;
-    } catch (error) {
-      if (error instanceof CallError && error.message === ERRORS.compacted.text) return true;
-      throw error;
-    }
-  }
-
-  /** Stores whole revisions, in order. */
-  async #takeAll(changes: readonly KeyValue[]): Promise<void> {
-    const { clock, keys, state } = this.#options;
-    const slices = new Slices(clock);
-    for (let at = 0; at < changes.length; ) {
-      const main = present(changes[at], 'a change').modRevision;
-      let end = at + 1;
-      while (changes[end]?.modRevision === main) end++;
-      const pairs = changes.slice(at, end);
-      // Only the last one gets a digest: the next watch begins there, unless the replica crashes before.
-      if (end === changes.length && !keys.isEverything) saveDigest(state.backend, main, pairs);
-      const late = this.#take(main, pairs);
-      if (late !== undefined) await this.#interruption.unless(late);
-      at = end;
-      if (++this.#unsent >= REVISIONS_MAX || slices.isOver) await this.#untilSent();
-      if (slices.isOver) await slices.next();
-    }
-  }
-
-  /**
-   * Gives each stream that waits its turn to send. Otherwise an upstream that is written to faster than they can send
-   * would fill their channels. Each watcher would then read the history by itself, which costs several times as much.
-   */
-  async #untilSent(): Promise<void> {
-    const { clock, watchable } = this.#options;
-    const latest = clock.now() + SENDING_MS_MAX;
-    const { wanted } = watchable.sendTurns;
-    while (watchable.sendTurns.given < wanted && clock.now() < latest) await nextTick(clock);
-    this.#unsent = 0;
-  }
-
-  /** Stores one revision. Returns a promise if it is large, or if a watcher or the backend has no room for more. */
-  #take(main: number, pairs: readonly KeyValue[]): Promise<void> | undefined {
-    const { state, keys } = this.#options;
-    // A revision without changes to the copied keys is stored too: clients may ask for it.
-    const steps = state.store.takeSteps(main, keys.isEverything ? pairs : pairs.filter(({ key }) => keys.has(key)));
-    const step = steps.next();
-    return step.done === true ? this.#taken(main, step.value) : this.#takeOn(main, steps);
-  }
-
-  async #takeOn(main: number, steps: Iterator<undefined, RevisionEvents, undefined>): Promise<void> {
-    this.#isMidRevision = true;
-    for (;;) {
-      await nextTick(this.#options.clock);
-      const step = steps.next();
-      if (step.done !== true) continue;
-      this.#isMidRevision = false;
-      await this.#taken(main, step.value);
+  /** Opens a watch at the newest revision of the copy and follows it. Resolves only if a new copy is better. */
+  async #resume(connection: Connection): Promise<void> {
+    const { upstream, logger, state, keys, introduction, prefersCopy } = this.#options;
+    const ours = state.currentRevision;
+    const { revision } = await this.#interruption.unless(upstream.now());
+    if (revision < ours) throw new OtherHistoryError(`the upstream has gone back from revision ${ours} to ${revision}`);
+    if (prefersCopy(revision - ours)) {
+      logger.info('the copy is far behind; copying the upstream again', { revisions: revision - ours });
       return;
     }
+    const watch = await this.#interruption.unless(UpstreamWatch.open(upstream, connection, ours, introduction));
+    this.#watch = watch;
+    logger.info('following the upstream', { endpoint: upstream.link.endpoint, revision: ours });
+    const first = await watch.next();
+    // Revision 1 has no events, and a compaction may have removed all events of ours.
+    const theirs = first.main === ours ? first : new UpstreamRevision(ours);
+    await this.#interruption.unless(checkHistory(this.#options, theirs));
+    if (first.main > ours) {
+      await this.#store(first, watch);
+    } else if (!keys.isEverything) {
+      saveDigest(state.backend, first);
+      this.commit();
+    }
+    await this.#follow(watch);
   }
 
-  #taken(main: number, events: RevisionEvents): Promise<void> | undefined {
-    const { state, watchable, revisionWaiters } = this.#options;
+  async #follow(watch: UpstreamWatch): Promise<void> {
+    const slices = new Slices(this.#options.clock);
+    const { pace } = this.#options.watchable;
+    while (!this.#isStopped) {
+      const revision = await watch.next();
+      await this.#store(revision, watch);
+      // Without backpressure, a flood of writes would fill the channels of streams whose clients keep up.
+      if (pace.shouldWait(revision.main, watch.newest)) await new Promise<void>((sent) => pace.onceSent(sent));
+      else if (watch.hasNext && slices.isOver) await slices.next();
+    }
+  }
+
+  /** A revision without changes to the copied keys is stored too: clients may request it. */
+  async #store(revision: UpstreamRevision, watch: UpstreamWatch): Promise<void> {
+    const { clock, keys, state, watchable, stored } = this.#options;
+    const { backend, store } = state;
+    if (revision.count > KEYS_PER_STEP) backend.apart();
+    const steps = store.takeSteps(revision.main, copiedChanges(keys, revision));
+    let step = steps.next();
+    while (step.done !== true) {
+      this.#isMidRevision = true;
+      await this.#interruption.unless(backend.pressure() ?? nextTick(clock));
+      step = steps.next();
+    }
+    this.#isMidRevision = false;
+    // Only the newest revision gets a digest: the next watch begins there, unless the replica crashes before.
+    if (!keys.isEverything && revision.main === watch.newest) saveDigest(backend, revision);
     this.commit();
-    const allNotified = watchable.notify(main, events ?? state.eventsOf(main));
-    revisionWaiters.arrived(main);
-    const pressure = state.backend.pressure();
-    if (allNotified) return pressure;
-    return new Promise<void>((resolve) => watchable.afterNotified(resolve)).then(() => pressure);
+    const isNotified = watchable.notify(revision.main, step.value);
+    stored(revision.main);
+    if (!isNotified) await this.#interruption.unless(new Promise<void>((done) => watchable.afterNotified(done)));
+    const pressure = backend.pressure();
+    if (pressure !== undefined) await this.#interruption.unless(pressure);
   }
 }
 
-function haveSamePuts(here: readonly KeyValue[], there: readonly KeyValue[]): boolean {
-  const ours = here.filter(({ version }) => version > 0);
-  const theirs = there.filter(({ version }) => version > 0);
-  return ours.length === theirs.length && ours.every((pair, at) => isSame(pair, theirs[at]));
-}
-
-function isSame(a: KeyValue, b: KeyValue | undefined): boolean {
-  return (
-    b !== undefined &&
-    a.key === b.key &&
-    a.version === b.version &&
-    a.createRevision === b.createRevision &&
-    a.lease === b.lease &&
-    Buffer.compare(a.value, b.value) === 0
-  );
+function* copiedChanges(keys: CopiedKeys, revision: UpstreamRevision): Iterable<KeyValue> {
+  for (const change of revision.changes()) if (keys.has(change.key)) yield change;
 }

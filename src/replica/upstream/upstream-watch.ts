@@ -1,16 +1,25 @@
-/** The replica's one watch at the upstream. Answers wait in a queue; when it is full, the upstream is held back. */
+/**
+ * A watch of all keys at the upstream, read one whole revision at a time. Revisions wait in a queue as they were
+ * received, outside of V8's heap. When the queue is full, flow control holds the upstream back.
+ */
 
-import { Fifo, Status } from '../../base/index.ts';
+import { type Bytes, Fifo, Status } from '../../base/index.ts';
+import type { KeyValue } from '../../mvcc/index.ts';
 import { REPLICA_METADATA } from '../../rpc/index.ts';
-import { CallError, type CallMetadata } from '../../wire/index.ts';
+import { CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
 import type { Connection, ConnectionCall } from './link.ts';
-import { decodeWatchAnswer, encodeWatchCreate, encodeWatchProgress, type WatchAnswer } from './messages.ts';
+import { decodeEvents, decodeWatchResponse, type EventSpan, encodeWatchCreate } from './messages.ts';
 import { type Upstream, WATCH_METHOD } from './upstream.ts';
 
-/** How many answers may wait. One flow-control window of answers may still arrive after that. */
-const WAITING_MAX = 64;
+/**
+ * The size of the queue. It is large so that the watch stays synced at the upstream while a new copy is loaded: a
+ * synced watcher survives a compaction.
+ */
+const QUEUED_BYTES_MAX: number = 32 * 1024 * 1024;
+/** What a queued span takes besides its events. */
+const SPAN_OVERHEAD_BYTES = 256;
 
-/** The upstream has compacted the revision that was asked for. */
+/** The upstream has compacted the requested revision. */
 export class CompactedUpstreamError extends Error {
   override readonly name = 'CompactedUpstreamError';
   /** The oldest revision that is left. */
@@ -22,58 +31,89 @@ export class CompactedUpstreamError extends Error {
   }
 }
 
+/** All events of one revision. */
+export class UpstreamRevision {
+  readonly main: number;
+  /** The number of changes. */
+  count = 0;
+  sizeBytes = 0;
+  readonly #spans: EventSpan[] = [];
+
+  constructor(main: number) {
+    this.main = main;
+  }
+
+  add(span: EventSpan): void {
+    this.#spans.push(span);
+    this.count += span.count;
+    this.sizeBytes += span.bytes.length + SPAN_OVERHEAD_BYTES;
+  }
+
+  /** Decodes the changes lazily, in order. Version 0 marks a delete. */
+  changes(): Iterable<KeyValue> {
+    return decodeEvents(this.#spans);
+  }
+}
+
 interface Reader {
-  readonly resolve: (answer: WatchAnswer) => void;
+  readonly resolve: (revision: UpstreamRevision) => void;
   readonly reject: (error: Error) => void;
 }
 
 export class UpstreamWatch {
-  readonly #answers = new Fifo<WatchAnswer>();
+  /** The newest revision that was received whole. */
+  newest: number;
+  readonly #queue = new Fifo<UpstreamRevision>();
+  #queuedBytes = 0;
+  /** The revision that the next fragment may continue. */
+  #open: UpstreamRevision | undefined;
   #call: ConnectionCall | undefined;
   #reader: Reader | undefined;
-  #isHeldBack = false;
+  #isPaused = false;
+  #isCreated = false;
   #failure: Error | undefined;
 
-  private constructor() {}
+  private constructor(from: number) {
+    this.newest = from - 1;
+  }
 
-  /**
-   * A watch of everything from this revision on. With an introduction the upstream knows it for that of a replica.
-   * Rejects with a CallError.
-   */
+  /** Watches from revision `from` on. `introduction` describes a replica to the upstream. Rejects with a CallError. */
   static async open(
     upstream: Upstream,
     connection: Connection,
     from: number,
     introduction?: string,
   ): Promise<UpstreamWatch> {
-    const watch = new UpstreamWatch();
-    const about: CallMetadata = new Map(introduction === undefined ? [] : [[REPLICA_METADATA, introduction]]);
-    const call = await upstream.open(connection, WATCH_METHOD, about, {
-      message: (bytes) => watch.#take(decodeWatchAnswer(bytes)),
-      ended: (status) =>
-        watch.#fail(
-          new CallError(
-            status.code === Status.ok ? { code: Status.unavailable, message: 'the watch has ended' } : status,
-          ),
-        ),
+    const watch = new UpstreamWatch(from);
+    const metadata: CallMetadata = new Map(introduction === undefined ? [] : [[REPLICA_METADATA, introduction]]);
+    watch.#call = await upstream.open(connection, WATCH_METHOD, metadata, {
+      message: (bytes) => watch.#receive(bytes),
+      ended: (status) => watch.#fail(new CallError(status.code === Status.ok ? ENDED : status)),
     });
-    watch.#call = call;
-    call.write(encodeWatchCreate(from));
+    watch.#call.write(encodeWatchCreate(from));
     return watch;
   }
 
-  /**
-   * Resolves to the next answer. Rejects with CompactedUpstreamError if the requested revision was compacted, or with a
-   * CallError when the watch has ended.
-   */
-  next(): Promise<WatchAnswer> {
-    const answer = this.#answers.shift();
-    if (answer !== undefined) {
-      if (this.#isHeldBack && this.#answers.length < WAITING_MAX / 2) {
-        this.#isHeldBack = false;
+  /** Whether the upstream has accepted the watch, and has not ended it. */
+  get isRunning(): boolean {
+    return this.#isCreated && this.#failure === undefined;
+  }
+
+  /** Whether next() settles without waiting for the upstream. */
+  get hasNext(): boolean {
+    return this.#queue.length > 0 || this.#failure !== undefined;
+  }
+
+  /** Rejects with CompactedUpstreamError, or with a CallError, once the watch has ended and the queue is empty. */
+  next(): Promise<UpstreamRevision> {
+    const revision = this.#queue.shift();
+    if (revision !== undefined) {
+      this.#queuedBytes -= revision.sizeBytes;
+      if (this.#isPaused && this.#queuedBytes < QUEUED_BYTES_MAX / 2) {
+        this.#isPaused = false;
         this.#call?.resume();
       }
-      return Promise.resolve(answer);
+      return Promise.resolve(revision);
     }
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
@@ -81,42 +121,44 @@ export class UpstreamWatch {
     });
   }
 
-  /** Whether an answer is waiting. */
-  get hasNext(): boolean {
-    return this.#answers.length > 0;
-  }
-
-  /** Requests a progress answer. It comes after all earlier changes. */
-  requestProgress(): void {
-    this.#call?.write(encodeWatchProgress());
-  }
-
   close(): void {
     this.#call?.cancel();
     this.#fail(new CallError({ code: Status.canceled, message: 'the watch was closed' }));
   }
 
-  #take(answer: WatchAnswer): void {
+  #receive(bytes: Bytes): void {
     if (this.#failure !== undefined) return;
-    if (answer.canceled) {
-      const { compactRevision, reason } = answer;
+    const { created, canceled, compactRevision, reason, isFragment, spans } = decodeWatchResponse(bytes);
+    if (canceled) {
       this.#call?.cancel();
       this.#fail(compactRevision > 0 ? new CompactedUpstreamError(compactRevision) : new CallError(rejection(reason)));
       return;
     }
+    this.#isCreated ||= created;
+    for (const span of spans) {
+      if (this.#open?.main !== span.revision) this.#finishRevision();
+      (this.#open ??= new UpstreamRevision(span.revision)).add(span);
+    }
+    if (!isFragment) this.#finishRevision();
+  }
+
+  #finishRevision(): void {
+    const revision = this.#open;
+    if (revision === undefined) return;
+    this.#open = undefined;
+    this.newest = revision.main;
     if (this.#reader !== undefined) {
-      const { resolve } = this.#reader;
+      this.#reader.resolve(revision);
       this.#reader = undefined;
-      resolve(answer);
       return;
     }
-    this.#answers.push(answer);
-    if (this.#answers.length < WAITING_MAX || this.#isHeldBack) return;
-    this.#isHeldBack = true;
+    this.#queue.push(revision);
+    this.#queuedBytes += revision.sizeBytes;
+    if (this.#queuedBytes < QUEUED_BYTES_MAX || this.#isPaused) return;
+    this.#isPaused = true;
     this.#call?.pause();
   }
 
-  /** Ends the watch. Answers that arrived before can still be read. */
   #fail(error: Error): void {
     this.#failure ??= error;
     this.#reader?.reject(this.#failure);
@@ -124,8 +166,10 @@ export class UpstreamWatch {
   }
 }
 
-/** Extracts the message from a rejection by auth, which has the form that gRPC's Go library prints. */
-function rejection(reason: string): { code: Status; message: string } {
+const ENDED: CallStatus = { code: Status.unavailable, message: 'the watch has ended' };
+
+/** Extracts the message from an auth error, which has the form that gRPC's Go library prints. */
+function rejection(reason: string): CallStatus {
   const text = /desc = (.*)$/s.exec(reason)?.[1] ?? reason;
   return { code: Status.permissionDenied, message: text === '' ? 'the upstream has cancelled the watch' : text };
 }

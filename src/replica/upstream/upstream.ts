@@ -1,9 +1,9 @@
 /**
  * The replica's own calls to the upstream, made as the user of --upstream-user if there is one. That user only needs to
- * read keys. When the upstream rejects a token as invalid, the replica signs in again and repeats the call.
+ * read keys. When the upstream rejects a token as invalid, the replica authenticates again and repeats the call.
  */
 
-import { type Bytes, EMPTY_BYTES, Status } from '../../base/index.ts';
+import { type Bytes, ERRORS, present, Status } from '../../base/index.ts';
 import { isStaleTokenMessage } from '../../failover/index.ts';
 import { CallError, type CallListener, type CallMetadata } from '../../wire/index.ts';
 import { Identity } from '../auth/identity.ts';
@@ -11,12 +11,11 @@ import { ask, type Connection, type ConnectionCall, callOn, isAway, Link, type L
 import { type Credentials, Login } from './login.ts';
 import {
   decodeHeader,
-  decodeLeader,
-  decodeRangeAnswer,
+  decodeRangeResponse,
   EVERYTHING,
   encodeRangeRequest,
-  type RangeAnswer,
   type RangeRequest,
+  type RangeResponse,
   type UpstreamHeader,
 } from './messages.ts';
 
@@ -28,15 +27,15 @@ export interface UpstreamOptions extends Omit<LinkOptions, 'admit'> {
 
 export const RANGE_METHOD = '/etcdserverpb.KV/Range';
 export const WATCH_METHOD = '/etcdserverpb.Watch/Watch';
-const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
 
 /** etcd gives a proposal 5 s and two elections. */
 export const RESPONSE_MS_MAX = 7000;
 
-/** Beyond this a member is taken for one that is cut off, and another one is asked. */
-const QUESTION_MS_MAX = 4000;
+/** A member that takes longer for a read of one key counts as partitioned, and another one is tried. */
+const PROBE_MS_MAX = 4000;
 
 const NO_METADATA: CallMetadata = new Map();
+const REQUIRE_LEADER = ['hasleader', 'true'] as const;
 
 /** The upstream is not the cluster that was copied. */
 export class OtherClusterError extends Error {
@@ -66,7 +65,7 @@ export class Upstream {
   readonly #login: Login | undefined;
   /** The cluster that the replica belongs to; 0n until it is known. */
   #clusterId = 0n;
-  #leader = 0n;
+  #wasReached = false;
 
   constructor(options: UpstreamOptions) {
     this.#options = options;
@@ -81,12 +80,7 @@ export class Upstream {
 
   /** Whether there has ever been a usable connection. */
   get wasReached(): boolean {
-    return this.#leader !== 0n;
-  }
-
-  /** The leader at the time of the last connection. */
-  get leader(): bigint {
-    return this.#leader;
+    return this.#wasReached;
   }
 
   /** Sets the cluster. Connections to others are rejected. */
@@ -94,32 +88,43 @@ export class Upstream {
     this.#clusterId = clusterId;
   }
 
+  /** Makes a unary call as the replica's user. Rejects with a CallError. */
+  async call(path: string, request: Bytes): Promise<Bytes> {
+    return await this.#callOn(await this.link.connection(), path, request);
+  }
+
+  /** Makes a unary call with a caller's metadata. Rejects with a CallError. */
+  async callAs(
+    metadata: CallMetadata,
+    path: string,
+    request: Bytes,
+    timeoutMs: number = RESPONSE_MS_MAX,
+  ): Promise<Bytes> {
+    const { clock } = this.#options;
+    return await ask(await this.link.connection(), path, request, { clock, timeoutMs, metadata });
+  }
+
   /** Reads keys. Rejects with a CallError. */
-  async range(request: RangeRequest): Promise<RangeAnswer> {
-    return decodeRangeAnswer(await this.#ask(RANGE_METHOD, encodeRangeRequest(request)));
+  async range(request: RangeRequest): Promise<RangeResponse> {
+    return decodeRangeResponse(await this.call(RANGE_METHOD, encodeRangeRequest(request)));
   }
 
   /**
-   * Where the upstream is: a revision that has everything acknowledged before the call. Rejects with a CallError,
-   * always as unavailable: the replica's own user may be rejected, but the clients that wait are not.
+   * A header whose revision has everything acknowledged before the call. Rejects with a CallError, always as
+   * unavailable: the replica's own user may be rejected, but the clients that wait are not.
    */
   async now(): Promise<UpstreamHeader> {
-    const request = encodeRangeRequest({ range: { key: EVERYTHING.key, end: undefined }, limit: 1, countOnly: true });
-    const connection = await this.link.connection();
-    try {
-      return decodeHeader(await this.#askOn(connection, RANGE_METHOD, request, QUESTION_MS_MAX));
-    } catch (error) {
-      if (!(error instanceof CallError)) throw error;
-      if (!isAway(error)) throw new CallError({ code: Status.unavailable, message: `the upstream: ${error.message}` });
-      this.link.leave(connection);
-      throw error;
-    }
+    return present(await this.#probe(0), 'the newest revision is never compacted');
   }
 
-  /** Makes a call with a caller's metadata. Rejects with a CallError. */
-  async askAs(metadata: CallMetadata, path: string, request: Bytes): Promise<Bytes> {
-    const { clock } = this.#options;
-    return await ask(await this.link.connection(), path, request, { clock, timeoutMs: RESPONSE_MS_MAX, metadata });
+  /** Whether the upstream can still read at a revision. The read is linearizable. Rejects like now(). */
+  async retains(revision: number): Promise<boolean> {
+    return (await this.#probe(revision)) !== undefined;
+  }
+
+  /** The token of the replica's user; undefined if it has none. Rejects with a CallError. */
+  async token(): Promise<string | undefined> {
+    return (await this.#ownMetadata(await this.link.connection())).get('token');
   }
 
   /**
@@ -129,54 +134,75 @@ export class Upstream {
   async open(
     connection: Connection,
     path: string,
-    about: CallMetadata,
+    extra: CallMetadata,
     listener: CallListener,
   ): Promise<ConnectionCall> {
-    const metadata = new Map([...(await this.#signedIn(connection)), ['hasleader', 'true'], ...about]);
+    const metadata = new Map([...(await this.#ownMetadata(connection)), REQUIRE_LEADER, ...extra]);
     return callOn(connection, path, listener, metadata);
   }
 
   /** Forgets the token, because the upstream has rejected it. */
-  refused(): void {
+  invalidateToken(): void {
     this.#login?.invalidate();
   }
 
+  /** A linearizable read needs no more than the replica's permissions, and fails at a member that is of no use. */
   async #admit(connection: Connection): Promise<void> {
-    const status = await this.#askOn(connection, STATUS_METHOD, EMPTY_BYTES);
-    const { clusterId } = decodeHeader(status);
+    const { clusterId } = decodeHeader(await this.#callOn(connection, RANGE_METHOD, probeAt(0), PROBE_MS_MAX));
     if (this.#clusterId === 0n) this.#clusterId = clusterId;
     if (clusterId !== this.#clusterId) throw new OtherClusterError(clusterId, this.#clusterId);
-    // A member that answers may not know the leader yet. Any id but 0 says that there is one.
-    this.#leader = decodeLeader(status) || clusterId;
+    this.#wasReached = true;
   }
 
-  async #ask(path: string, request: Bytes): Promise<Bytes> {
-    return await this.#askOn(await this.link.connection(), path, request);
+  /** Resolves to undefined if the revision is compacted. */
+  async #probe(revision: number): Promise<UpstreamHeader | undefined> {
+    const connection = await this.link.connection();
+    try {
+      return decodeHeader(await this.#callOn(connection, RANGE_METHOD, probeAt(revision), PROBE_MS_MAX));
+    } catch (error) {
+      if (!(error instanceof CallError)) throw error;
+      if (error.message === ERRORS.compacted.text) return undefined;
+      if (!isAway(error)) throw new CallError({ code: Status.unavailable, message: `the upstream: ${error.message}` });
+      this.link.leave(connection);
+      throw error;
+    }
   }
 
-  async #askOn(
+  async #callOn(
     connection: Connection,
     path: string,
     request: Bytes,
     timeoutMs: number = RESPONSE_MS_MAX,
   ): Promise<Bytes> {
     const { clock, credentials } = this.#options;
-    const options = { clock, timeoutMs };
+    const attempt = async (): Promise<Bytes> => {
+      const metadata = new Map([...(await this.#ownMetadata(connection)), REQUIRE_LEADER]);
+      return await ask(connection, path, request, { clock, timeoutMs, metadata });
+    };
     try {
-      return await ask(connection, path, request, { ...options, metadata: await this.#signedIn(connection) });
+      return await attempt();
     } catch (error) {
       if (credentials === undefined && isStaleToken(error)) throw new NoUserError();
+      if (path === RANGE_METHOD && error instanceof CallError && error.message === ERRORS.permissionDenied.text) {
+        const message = `${error.message}. Its user must be allowed to read all keys`;
+        throw new CallError({ code: error.status.code, message });
+      }
       if (!isStaleToken(error)) throw error;
-      this.refused();
-      return await ask(connection, path, request, { ...options, metadata: await this.#signedIn(connection) });
+      this.invalidateToken();
+      return await attempt();
     }
   }
 
   /** The metadata of the replica's own calls. */
-  async #signedIn(connection: Connection): Promise<CallMetadata> {
+  async #ownMetadata(connection: Connection): Promise<CallMetadata> {
     const token = await this.#login?.token(connection);
     return token === undefined ? NO_METADATA : new Map([['token', token]]);
   }
+}
+
+/** The cheapest linearizable read: it counts one key. */
+function probeAt(revision: number): Bytes {
+  return encodeRangeRequest({ range: { key: EVERYTHING.key, end: undefined }, revision, limit: 1, countOnly: true });
 }
 
 /** Whether a call was rejected because of its token. */

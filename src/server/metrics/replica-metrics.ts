@@ -28,14 +28,14 @@ export function replicaMetrics(replica: () => Replica | undefined): MemberMetric
     {
       type: 'gauge',
       name: 'watchraft_replica_behind_seconds',
-      help: 'Time since the replica last had everything; 0 while it has.',
+      help: 'Replication lag in seconds; 0 while the copy is current.',
       read: read(({ lag }) => lag.milliseconds / SECOND_MS),
     },
     {
       type: 'counter',
       name: 'watchraft_replica_questions_total',
-      help: 'Questions for the revision of the upstream, each for all reads that waited.',
-      read: read(({ questions }) => questions.count),
+      help: 'Requests for the revision of the upstream. Concurrent linearizable reads share one.',
+      read: read(({ lag }) => lag.requests),
     },
   ];
 }

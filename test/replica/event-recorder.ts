@@ -5,9 +5,9 @@ import { eventText } from './replicas.ts';
 
 export const LAST_KEY = 'last';
 
-export class Listener {
+export class EventRecorder {
   readonly #client: Client;
-  readonly #told: WatchEvent[] = [];
+  readonly #received: WatchEvent[] = [];
   /** The revision from which the next watch starts. */
   #next: number;
   /**
@@ -21,16 +21,16 @@ export class Listener {
   constructor(client: Client, from: number) {
     this.#client = client;
     this.#next = from;
-    this.done = this.#listen();
+    this.done = this.#record();
   }
 
   /** The events that it received, without those in the gaps. */
-  toldWithout(gaps: Listener['gaps']): string[] {
+  receivedWithout(gaps: EventRecorder['gaps']): string[] {
     const isMissing = (revision: number): boolean => gaps.some(([from, to]) => revision >= from && revision <= to);
-    return this.#told.filter(({ kv }) => !isMissing(kv.modRevision)).map(eventText);
+    return this.#received.filter(({ kv }) => !isMissing(kv.modRevision)).map(eventText);
   }
 
-  async #listen(): Promise<void> {
+  async #record(): Promise<void> {
     for (;;) {
       try {
         return await this.#watch();
@@ -46,7 +46,7 @@ export class Listener {
     const stream = this.#client.watchStream();
     try {
       for await (const { events } of stream.watch('', { prefix: true, startRevision: this.#next }).batches()) {
-        this.#told.push(...events);
+        this.#received.push(...events);
         const newest = events.at(-1)?.kv;
         if (newest === undefined) continue;
         this.#next = newest.modRevision + 1;

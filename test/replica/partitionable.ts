@@ -1,4 +1,4 @@
-/** A replica whose connection to its upstream can be cut. */
+/** A replica whose connection to its upstream can be partitioned. */
 
 import { HEALTHY, Link, LinkProxy } from '../../cluster/proxy/index.ts';
 import { type Client, connect } from '../../src/client/index.ts';
@@ -7,7 +7,7 @@ import { replicaOf } from './replicas.ts';
 
 const HOST = '127.0.0.1';
 
-export class CutOff implements AsyncDisposable {
+export class PartitionableReplica implements AsyncDisposable {
   readonly client: Client;
   readonly #replica: Running;
   readonly #proxies: readonly LinkProxy[];
@@ -21,22 +21,22 @@ export class CutOff implements AsyncDisposable {
   }
 
   /** The replica listens at `port`, its links to the upstream at the ports that follow. */
-  static async start(upstream: readonly string[], port: number): Promise<CutOff> {
+  static async start(upstream: readonly string[], port: number): Promise<PartitionableReplica> {
     const [forth, back] = [new Link(), new Link()];
     const proxies: LinkProxy[] = [];
-    const places = upstream.map((endpoint, at) => ({
+    const routes = upstream.map((endpoint, at) => ({
       listen: { host: HOST, port: port + 1 + at },
       target: { host: HOST, port: Number(endpoint.split(':').at(-1)) },
     }));
-    for (const place of places) {
-      proxies.push(await LinkProxy.listen({ ...place, routeOf: async () => ({ forth, back }) }));
+    for (const route of routes) {
+      proxies.push(await LinkProxy.listen({ ...route, routeOf: async () => ({ forth, back }) }));
     }
-    const replica = await running(replicaOf(places.map(({ listen }) => `${HOST}:${listen.port}`)), port);
-    return new CutOff(replica, proxies, [forth, back]);
+    const replica = await running(replicaOf(routes.map(({ listen }) => `${HOST}:${listen.port}`)), port);
+    return new PartitionableReplica(replica, proxies, [forth, back]);
   }
 
   /** Holds back all traffic without closing connections. */
-  cut(): void {
+  partition(): void {
     for (const link of this.#links) link.set({ cut: true });
   }
 

@@ -1,0 +1,93 @@
+/** Makes a new copy in the replica's directory, and retries the first one until it succeeds. */
+
+import { type Clock, ERRORS, type Logger } from '../../base/index.ts';
+import { pause } from '../../scheduler/index.ts';
+import { CallError } from '../../wire/index.ts';
+import { isAway } from '../upstream/link.ts';
+import { isStaleToken, type Upstream } from '../upstream/upstream.ts';
+import { CompactedUpstreamError, UpstreamWatch } from '../upstream/upstream-watch.ts';
+import { findCompactRevision } from './compaction-tracker.ts';
+import type { CopiedKeys } from './copied-keys.ts';
+import { saveBase } from './copied-state.ts';
+import type { Copy, ReplicaDirectory } from './directory.ts';
+import { FullCopy } from './full-copy.ts';
+
+const RETRY_MS = 500;
+
+export interface CopierOptions {
+  readonly upstream: Upstream;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly directory: ReplicaDirectory;
+  readonly keys: CopiedKeys;
+  /** --copy-history */
+  readonly copiesHistory: boolean;
+  readonly memberId: bigint;
+  /** Describes this replica to the upstream. */
+  readonly introduction: string;
+}
+
+/** A complete copy, and the watch that continues it. The caller closes the watch. */
+export interface NewCopy {
+  readonly copy: Copy;
+  readonly watch: UpstreamWatch;
+}
+
+export class Copier {
+  readonly #options: CopierOptions;
+  /** Set when a compaction has overtaken a copy of the history. It would do so again. */
+  #skipsHistory = false;
+
+  constructor(options: CopierOptions) {
+    this.#options = options;
+  }
+
+  /** Waits until the upstream can be reached. Rejects if the upstream does not let the replica read. */
+  async first(): Promise<NewCopy> {
+    const { upstream, clock, logger, directory } = this.#options;
+    for (;;) {
+      try {
+        // Old copies stay until the upstream has responded: they may be all that is left of it.
+        await upstream.link.connected();
+        await directory.clear();
+        return await this.make();
+      } catch (error) {
+        if (error instanceof CallError && isStaleToken(error)) upstream.invalidateToken();
+        else if (error instanceof CallError && !isAway(error)) throw rejected(error);
+        else if (!(error instanceof CompactedUpstreamError || error instanceof CallError)) throw error;
+        logger.warn('could not copy the upstream; trying again', { error });
+        await pause(clock, RETRY_MS);
+      }
+    }
+  }
+
+  /** Makes one attempt. Rejects with CompactedUpstreamError, a CallError, or an error of the disk. */
+  async make(): Promise<NewCopy> {
+    const { upstream, logger, directory, keys, copiesHistory, memberId, introduction } = this.#options;
+    const withHistory = copiesHistory && !this.#skipsHistory;
+    const revision = withHistory ? await findCompactRevision(upstream, 1) : (await upstream.now()).revision;
+    logger.info('copying the upstream', { endpoint: upstream.link.endpoint, revision });
+    const watch = await UpstreamWatch.open(upstream, await upstream.link.connection(), revision + 1, introduction);
+    try {
+      const copy = await directory.make({ clusterId: upstream.clusterId, keys, memberId }, async (backend) => {
+        const base = await new FullCopy({ ...this.#options, backend, revision, watch }).run();
+        saveBase(backend, { revision: base, copiesHistory });
+      });
+      this.#skipsHistory = false;
+      return { copy, watch };
+    } catch (error) {
+      watch.close();
+      if (withHistory && error instanceof CompactedUpstreamError) {
+        this.#skipsHistory = true;
+        logger.warn('the upstream compacts faster than its history can be copied; copying the current revision');
+      }
+      throw error;
+    }
+  }
+}
+
+function rejected(error: CallError): Error {
+  // The watch is rejected with the upstream's own text.
+  const hint = error.message === ERRORS.permissionDenied.text ? '. Its user must be allowed to read all keys' : '';
+  return new Error(`the upstream does not let the replica copy it: ${error.message}${hint}`, { cause: error });
+}

@@ -1,0 +1,210 @@
+/**
+ * The watchers of a split stream that the upstream serves.
+ *
+ * One that was forwarded for its start revision moves to the copy as soon as the copy has its next revision. Otherwise
+ * the clients of a new replica would keep their load on the cluster.
+ *
+ *     create from 90    upstream: 93, 97, 104    |    copy with base 100: from 105 on, under the same id
+ *
+ * The upstream and the copy are rarely at the same revision, and a progress notification must not be below an event
+ * that a watcher has received. So each side's progress goes to its own watchers, one by one. The notification for the
+ * whole stream follows only if both sides are at the same revision.
+ */
+
+import { type Bytes, type KeyRange, present } from '../../base/index.ts';
+import { ALL_WATCHERS } from '../../watch/index.ts';
+import type { CallStatus, Message } from '../../wire/index.ts';
+import type { WatchResponse } from '../upstream/messages.ts';
+import { RESUME, type SplitWatch } from './split-watch.ts';
+import { type Received, UpstreamStream, type UpstreamStreamOwner } from './upstream-stream.ts';
+import { asCancellation, cancelRequest, changedCreate, withWatchId } from './watch-messages.ts';
+
+interface Requested {
+  /** The client's create request. */
+  readonly request: Bytes;
+  readonly range: KeyRange;
+  readonly startRevision: number;
+}
+
+interface Forwarded extends Requested {
+  readonly id: number;
+  /** The first revision that the client has not been notified of. */
+  next: number;
+  /** Set when the replica has cancelled the placeholder: the client must not see the response. */
+  leaving?: 'ended' | 'moved';
+}
+
+type Side = 'local' | 'upstream';
+
+export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
+  readonly #split: SplitWatch;
+  /** Placeholders and moved watchers that the local service has not created yet, by the number of their request. */
+  readonly #placing = new Map<number, Requested>();
+  readonly #moving = new Set<number>();
+  readonly #byId = new Map<number, Forwarded>();
+  #upstream: UpstreamStream<Forwarded> | undefined;
+  #isLocalFragmentOpen = false;
+  #isProgressRequested = false;
+  /** The progress of the side that responded first, while nothing has been sent since. */
+  #progress: { readonly side: Side; readonly revision: number } | undefined;
+
+  constructor(split: SplitWatch) {
+    this.#split = split;
+  }
+
+  get isEmpty(): boolean {
+    return this.#placing.size + this.#moving.size + this.#byId.size === 0;
+  }
+
+  get isPaused(): boolean {
+    return this.#upstream?.isPaused === true;
+  }
+
+  /** `number` is that of the placeholder's create request. */
+  add(number: number, requested: Requested): void {
+    this.#placing.set(number, requested);
+  }
+
+  /** The request goes upstream with the first local response: by then all earlier watchers were sent there. */
+  progressRequested(): void {
+    this.#isProgressRequested = true;
+  }
+
+  /** Handles a response of the local service. If it is one to a create request, `number` is that of the request. */
+  localResponse(bytes: Bytes, response: WatchResponse, number: number): void {
+    this.#isLocalFragmentOpen = response.isFragment;
+    if (response.created) this.#created(bytes, response, number);
+    else if (response.canceled) this.#canceled(bytes, response.watchId);
+    else if (response.spans.length === 0) this.#localProgress(bytes, response);
+    else this.#send(bytes);
+    this.flush();
+  }
+
+  /** Handles a local response that is too large to be held in memory. It is never a fragment. */
+  localEvents(message: Message): boolean {
+    this.#isLocalFragmentOpen = false;
+    this.#send(message);
+    this.flush();
+    return this.#split.isWritable;
+  }
+
+  flush(): void {
+    this.#upstream?.flush();
+  }
+
+  close(): void {
+    this.#upstream?.close();
+    this.#upstream = undefined;
+  }
+
+  // ---- UpstreamStreamOwner ----
+
+  /** While a cancel is pending, its id may come to belong to another watcher. */
+  get acceptsUpstream(): boolean {
+    return this.#split.isWritable && this.#split.pendingCancels === 0 && !this.#isLocalFragmentOpen;
+  }
+
+  received({ watcher, fragments, response }: Received<Forwarded>): void {
+    const first = present(fragments[0], 'a message');
+    if (watcher === undefined) return this.#upstreamProgress(first, response.revision);
+    const reached = response.spans.at(-1)?.revision ?? response.revision;
+    if (response.created) this.#send(asCancellation(first, watcher.id));
+    else if (response.canceled || reached >= watcher.next - 1) {
+      for (const fragment of fragments) this.#send(withWatchId(fragment, watcher.id));
+    }
+    if (response.canceled) return this.#leave(watcher, 'ended');
+    watcher.next = Math.max(watcher.next, reached + 1);
+    return this.#moveIfCopied(watcher);
+  }
+
+  pauseChanged(): void {
+    this.#split.pauseChanged();
+  }
+
+  end(status?: CallStatus): void {
+    this.#split.end(status);
+  }
+
+  fail(error: unknown): void {
+    this.#split.fail(error);
+  }
+
+  #send(message: Message): void {
+    this.#progress = undefined;
+    this.#split.sendToClient(message);
+  }
+
+  #created(bytes: Bytes, { watchId: id, canceled, revision }: WatchResponse, number: number): void {
+    if (this.#moving.delete(number)) {
+      if (canceled) this.end(RESUME);
+      return;
+    }
+    this.#send(bytes);
+    const requested = this.#placing.get(number);
+    this.#placing.delete(number);
+    if (requested === undefined || canceled || this.#split.call.cancelled) return;
+    // A client that watches from now on resumes after the revision of the response.
+    const watcher = { ...requested, id, next: requested.startRevision || revision + 1 };
+    this.#byId.set(id, watcher);
+    this.#upstream ??= new UpstreamStream(this, this.#split.options.forward, this.#split.call);
+    this.#upstream.create(watcher, changedCreate(watcher.request, { watch_id: 0, start_revision: watcher.next }));
+  }
+
+  #canceled(bytes: Bytes, id: number): void {
+    const watcher = this.#byId.get(id);
+    this.#byId.delete(id);
+    if (watcher?.leaving !== undefined) return;
+    if (watcher !== undefined) this.#cancelUpstream(watcher);
+    this.#send(bytes);
+  }
+
+  #cancelUpstream(watcher: Forwarded): void {
+    this.#upstream?.cancel(watcher);
+    if (this.#upstream?.size !== 0) return;
+    this.close();
+    this.pauseChanged();
+  }
+
+  #leave(watcher: Forwarded, how: 'ended' | 'moved'): void {
+    watcher.leaving = how;
+    this.#cancelUpstream(watcher);
+    this.#split.cancelLocally(cancelRequest(watcher.id));
+  }
+
+  #moveIfCopied(watcher: Forwarded): void {
+    const { options, call } = this.#split;
+    const { id, range, next, request } = watcher;
+    if (id === 0 || !options.keys.holds(range) || options.state.lacksEventsFrom(next)) return;
+    if (!options.mayWatch(call, range)) return;
+    this.#leave(watcher, 'moved');
+    this.#moving.add(this.#split.createLocally(changedCreate(request, { watch_id: id, start_revision: next })));
+  }
+
+  #localProgress(bytes: Bytes, { watchId, revision }: WatchResponse): void {
+    if (this.#isProgressRequested) this.#upstream?.requestProgress();
+    this.#isProgressRequested = false;
+    if (watchId !== ALL_WATCHERS) {
+      if (!this.#byId.has(watchId)) this.#send(bytes);
+      return;
+    }
+    for (const id of this.#split.ids) if (!this.#byId.has(id)) this.#split.sendToClient(withWatchId(bytes, id));
+    this.#progressed('local', bytes, revision);
+  }
+
+  /** No watcher moves because of this: etcd before 3.4.25 and 3.5.8 may send it ahead of events. */
+  #upstreamProgress(bytes: Bytes, revision: number): void {
+    let notified = 0;
+    for (const watcher of this.#upstream?.created ?? []) {
+      if (revision < watcher.next - 1) continue;
+      this.#split.sendToClient(withWatchId(bytes, watcher.id));
+      notified++;
+    }
+    if (notified === this.#byId.size) this.#progressed('upstream', bytes, revision);
+  }
+
+  #progressed(side: Side, bytes: Bytes, revision: number): void {
+    const other = this.#progress;
+    if (other !== undefined && other.side !== side && other.revision === revision) this.#send(bytes);
+    else this.#progress = { side, revision };
+  }
+}

@@ -1,0 +1,160 @@
+/**
+ * A client's watch stream on a replica. The local watch service serves it, except for watchers that need what the copy
+ * lacks: keys outside of --prefix, or revisions up to the copy's base. Those are forwarded (forwarded-watchers.ts).
+ *
+ * Every request goes to the local service. For a forwarded watcher it gets a placeholder, which filters out all events.
+ * So the local service alone assigns ids, checks permissions, and responds to creates and cancels in order.
+ *
+ * There may be a million of these. One without forwarded watchers passes events through without decoding them.
+ */
+
+import { type Bytes, ERRORS, type KeyRange, rangeOf } from '../../base/index.ts';
+import { decodeWatchRequest, isStreamed, joined, type WatchCreateRequest } from '../../codec/index.ts';
+import type { CallContext, CallStatus, DuplexHandler, DuplexStream, Message } from '../../wire/index.ts';
+import type { CopiedKeys } from '../copy/copied-keys.ts';
+import type { CopiedState } from '../copy/copied-state.ts';
+import { decodeWatchResponse } from '../upstream/messages.ts';
+import { ForwardedWatchers } from './forwarded-watchers.ts';
+import { NestedCall, RequestSource } from './nested-call.ts';
+import { beginsWithEvents, changedCreate } from './watch-messages.ts';
+
+export interface SplitWatchOptions {
+  readonly local: DuplexHandler;
+  readonly forward: DuplexHandler;
+  readonly keys: Pick<CopiedKeys, 'holds'>;
+  readonly state: Pick<CopiedState, 'base' | 'lacksEventsFrom'>;
+  /** Whether the local service would accept a new watcher of this caller now. */
+  readonly mayWatch: (call: CallContext, range: KeyRange) => boolean;
+}
+
+/** Makes a client resume its watchers on a new stream. */
+export const RESUME: CallStatus = {
+  code: ERRORS.leaderChanged.status,
+  message: 'the replica cannot continue this watch; resume it',
+};
+
+const PLACEHOLDER = { start_revision: 0, progress_notify: false, filters: ['NOPUT', 'NODELETE'] };
+
+export class SplitWatch extends RequestSource implements DuplexStream {
+  readonly options: SplitWatchOptions;
+  readonly call: NestedCall;
+  /** The ids that the local service has in use, placeholders included. */
+  readonly ids: Set<number> = new Set();
+  /** Whether the last write to the client left capacity for more. */
+  isWritable = true;
+  /** Cancel requests that the local service has not responded to. It responds to each. */
+  pendingCancels = 0;
+  readonly #stream: DuplexStream;
+  /** Create requests that the local service was sent, and has responded to. */
+  #creates = 0;
+  #created = 0;
+  #forwarded: ForwardedWatchers | undefined;
+  #onWritable: (() => void) | undefined;
+
+  constructor(options: SplitWatchOptions, stream: DuplexStream, call: CallContext) {
+    super();
+    this.options = options;
+    this.#stream = stream;
+    this.call = new NestedCall(call);
+    call.onCancelled(() => this.#cancel());
+  }
+
+  serve(): void | Promise<void> {
+    this.#stream.onMessage((message) => this.#receive(message));
+    this.#stream.onHalfClose(() => this.send('halfClose'));
+    this.#stream.onWritable(() => {
+      this.isWritable = true;
+      this.#forwarded?.flush();
+      this.#onWritable?.();
+    });
+    return this.options.local(this, this.call);
+  }
+
+  /** Sends a create request to the local service. Returns its number, which its response will have. */
+  createLocally(request: Bytes): number {
+    this.send(request);
+    return ++this.#creates;
+  }
+
+  cancelLocally(request: Bytes): void {
+    this.pendingCancels++;
+    this.send(request);
+  }
+
+  sendToClient(message: Message): boolean {
+    this.isWritable = this.#stream.write(message);
+    return this.isWritable;
+  }
+
+  pauseChanged(): void {
+    if (this.isPaused || this.#forwarded?.isPaused === true) this.#stream.pause();
+    else this.#stream.resume();
+  }
+
+  // ---- DuplexStream, for the local service ----
+
+  write(message: Message): boolean {
+    const forwarded = this.#forwarded;
+    if (isStreamed(message)) return forwarded?.localEvents(message) ?? this.sendToClient(message);
+    if (forwarded === undefined && beginsWithEvents(message)) return this.sendToClient(message);
+    const bytes = joined(message);
+    const response = decodeWatchResponse(bytes);
+    const { watchId, created, canceled, compactRevision } = response;
+    if (compactRevision > 0 && this.options.state.base > 0) {
+      // A new copy has replaced the watcher's history. Only the upstream knows how much of that is compacted.
+      this.end(RESUME);
+      return false;
+    }
+    if (created) this.#created++;
+    else if (canceled && compactRevision === 0) this.pendingCancels--;
+    // A rejected create request has both flags.
+    if (created && !canceled) this.ids.add(watchId);
+    else if (canceled && !created) this.ids.delete(watchId);
+    if (forwarded === undefined) return this.sendToClient(message);
+    forwarded.localResponse(bytes, response, this.#created);
+    if (forwarded.isEmpty) this.#forwarded = undefined;
+    return this.isWritable;
+  }
+
+  onWritable(listener: () => void): void {
+    this.#onWritable = listener;
+  }
+
+  end(status?: CallStatus): void {
+    this.#stream.end(status);
+    this.#cancel();
+  }
+
+  fail(error: unknown): void {
+    this.#stream.fail(error);
+    this.#cancel();
+  }
+
+  #cancel(): void {
+    this.#forwarded?.close();
+    this.call.cancel();
+  }
+
+  #receive(message: Bytes): void {
+    const request = decodeWatchRequest(message);
+    if (request.kind === 'create') return this.#create(message, request);
+    if (request.kind === 'cancel') return this.cancelLocally(message);
+    if (request.kind === 'progress') this.#forwarded?.progressRequested();
+    return this.send(message);
+  }
+
+  #create(message: Bytes, { key, rangeEnd, startRevision, watchId }: WatchCreateRequest): void {
+    const { keys, state } = this.options;
+    // An empty key stands for the smallest one, as in the watch service.
+    const range = rangeOf(key || '\0', rangeEnd);
+    if (startRevision < 0 || (keys.holds(range) && !state.lacksEventsFrom(startRevision))) {
+      this.createLocally(message);
+      return;
+    }
+    // A watcher with id 0 cannot move to the copy later: a request for that id gets an automatic one.
+    const id = watchId === 0 && this.#creates === 0 ? { watch_id: 1 } : {};
+    this.#forwarded ??= new ForwardedWatchers(this);
+    this.#forwarded.add(this.#creates + 1, { request: message, range, startRevision });
+    this.createLocally(changedCreate(message, { ...PLACEHOLDER, ...id }));
+  }
+}
