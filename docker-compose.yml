@@ -14,7 +14,7 @@ x-logging: &logging
   driver: json-file
   options: { max-size: 10m, max-file: "3" }
 
-# What every container may do: as little as it can do with.
+# Every container has the least privileges that it needs.
 x-confined: &confined
   restart: unless-stopped
   read_only: true
@@ -30,7 +30,7 @@ x-member: &member
     context: .
     dockerfile: deploy/Dockerfile
     args: { WATCHRAFT_COMMIT: "${WATCHRAFT_COMMIT:-}" }
-  # Its orderly end takes two seconds at most; ten allow for a busy disk.
+  # A graceful shutdown takes two seconds at most; ten allow for a busy disk.
   stop_grace_period: 10s
 
 x-environment: &environment
@@ -39,6 +39,10 @@ x-environment: &environment
   ETCD_INITIAL_CLUSTER_TOKEN: watchraft-compose
   # An hour of history for watches that resume.
   ETCD_AUTO_COMPACTION_RETENTION: 1h
+  # docs/repair.md
+  ETCD_AUTO_REJOIN: "true"
+  ETCD_AUTO_PROMOTE_LEARNERS: "true"
+  ETCD_AUTO_RECOVER_SPACE: "true"
 
 # The members wait for each other by themselves, so none depends on another: that would keep the rest from starting when one cannot.
 services:
@@ -80,7 +84,7 @@ services:
     ports: ["127.0.0.1:${REPLICA_PORT:-42379}:2379"]
     volumes: [replica:/var/lib/watchraft]
 
-  # It waits for no member either: it is wanted most when one is not well.
+  # It depends on no member: it is needed most when one is down.
   prometheus:
     <<: *confined
     image: ${PROMETHEUS_IMAGE:-prom/prometheus:latest}

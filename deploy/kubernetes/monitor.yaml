@@ -1,4 +1,4 @@
-# For the Prometheus operator: asks the members, under the job's name that the rules and dashboards select.
+# For the Prometheus operator: scrapes the members, under the job name that the rules and dashboards select.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata: { name: watchraft, labels: { app: watchraft } }

@@ -1,6 +1,7 @@
 # Three members with a volume each. kubectl apply -f deploy/kubernetes/watchraft.yaml
+# This is the Helm chart in deploy/helm with its default values; a test compares the two.
 
-# The members find each other by the names that this service gives them, also those that are not ready: nobody would be ready otherwise.
+# The members find each other through this service. It includes those that are not ready, or none would ever be.
 apiVersion: v1
 kind: Service
 metadata: { name: watchraft-members, labels: { app: watchraft } }
@@ -34,14 +35,14 @@ metadata: { name: watchraft, labels: { app: watchraft } }
 spec:
   serviceName: watchraft-members
   replicas: 3
-  # All at once: the first is ready only when a second runs.
+  # All at once: no member is ready before the others run.
   podManagementPolicy: Parallel
   selector: { matchLabels: { app: watchraft } }
   template:
     metadata: { labels: { app: watchraft } }
     spec:
       terminationGracePeriodSeconds: 30
-      # Else there is a variable ETCD_… for each service whose name begins with etcd.
+      # Otherwise each service whose name begins with etcd becomes a variable ETCD_….
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
@@ -65,6 +66,9 @@ spec:
             - name: ETCD_INITIAL_CLUSTER
               value: watchraft-0=http://watchraft-0.watchraft-members:2380,watchraft-1=http://watchraft-1.watchraft-members:2380,watchraft-2=http://watchraft-2.watchraft-members:2380
             - { name: ETCD_INITIAL_CLUSTER_TOKEN, value: watchraft }
+            - { name: ETCD_AUTO_REJOIN, value: "true" }
+            - { name: ETCD_AUTO_PROMOTE_LEARNERS, value: "true" }
+            - { name: ETCD_AUTO_RECOVER_SPACE, value: "true" }
             - { name: ETCD_AUTO_COMPACTION_RETENTION, value: 1h }
           # It serves only when it has found the others and read its log, which may take long.
           startupProbe: { httpGet: { path: /readyz, port: client }, periodSeconds: 5, failureThreshold: 360 }

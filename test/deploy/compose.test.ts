@@ -227,6 +227,18 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     await until(async () => (await query('watchraft_replica_following'))[0] === 1);
   });
 
+  test('a member whose volume is removed rejoins by itself', async () => {
+    const [leader, follower] = await roles();
+    const { memberId } = await clients[follower].status();
+    await compose('rm', '-sf', follower);
+    await docker('volume', 'rm', `${PROJECT}_${follower}`);
+    await up(follower);
+    const { members } = await clients[leader].memberList();
+    expect(members.map(({ isLearner }) => isLearner)).toEqual([false, false, false]);
+    expect(members.map(({ id }) => id)).not.toContain(memberId);
+    await until(async () => (await localCount(clients[follower], 'kill')) === 2);
+  });
+
   test('the data survives down and up', async () => {
     const before = await clients[(await roles())[0]].get('', { fromKey: true });
     await compose('down');

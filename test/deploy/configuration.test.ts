@@ -91,12 +91,14 @@ const MEMBERS: readonly (readonly [string, Environment])[] = [
 
 test.each(MEMBERS)(
   '%s: the member accepts its variables, each has an effect, and it can begin its cluster',
-  (_, environment) => {
+  (way, environment) => {
     const runtime = { node: '', platform: '', architecture: '', version: '', commit: undefined };
     const parsed = parse([], environment, () => '', runtime);
     expect(parsed.notes.filter(({ level }) => level !== 'info')).toEqual([]);
     if (parsed.kind === 'exit') throw new Error(parsed.stderr);
     expect(bootstrapProblem(parsed.config)).toBeUndefined();
+    const isOn = way !== 'the image alone';
+    expect(parsed.config.repair).toMatchObject({ rejoin: isOn, promoteLearners: isOn, recoverSpace: isOn });
   },
 );
 
@@ -114,7 +116,7 @@ describe('the image', () => {
     const major = Number(/^ARG NODE_IMAGE=node:(\d+)-/m.exec(DOCKERFILE)?.[1]);
     expect(major).toBeGreaterThanOrEqual(Number(/\d+/.exec(engines.node)?.[0]));
     expect(textOf('docs/deploy.md')).toContain(`Run members on Node ${major},`);
-    expect(textOf('.ci/run')).toContain(`\nnode=${major}.`);
+    expect(textOf('.ci/run')).toContain(`\nNODE=${major}.`);
   });
 });
 
