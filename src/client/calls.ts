@@ -1,4 +1,4 @@
-/** The calls of etcd's API, each with its answer as plain data. `Client` adds what is built from them. */
+/** The calls of etcd's API, each with its response as plain data. `Client` adds what is built from them. */
 
 import type { Bytes } from '../base/index.ts';
 import type { Retry } from '../failover/index.ts';
@@ -235,7 +235,7 @@ export class ClientCalls {
 
   /** Keeps a lease alive until `stop`. If the lease is lost, `signal` is aborted. */
   keepAlive(id: bigint): KeepAlive {
-    // The ids in answers are signed.
+    // The ids in responses are signed.
     return this.#core.keepAlives.keepAlive(BigInt.asIntN(64, idOfInput(id)));
   }
 
@@ -253,7 +253,7 @@ export class ClientCalls {
     return hashKvResult(etcdserverpb.HashKVResponse.decode(response));
   }
 
-  /** The members of the cluster. With `serializable`, one member answers from what it knows, without a quorum. */
+  /** The members of the cluster. With `serializable`, one member responds from its own state, without a quorum. */
   async memberList(options: { readonly serializable?: boolean } & CallOptions = {}): Promise<MembersResult> {
     const linearizable = options.serializable !== true;
     const request = etcdserverpb.MemberListRequest.encode({ linearizable }).finish();
@@ -268,8 +268,8 @@ export class ClientCalls {
   ): Promise<MemberAddResult> {
     const message = { peerURLs: peerUrlsOfInput(peerUrls), isLearner: options.isLearner ?? false };
     const request = etcdserverpb.MemberAddRequest.encode(message).finish();
-    const answer = await this.#call(`${CLUSTER}/MemberAdd`, request, 'unsent', options);
-    const { member, members } = etcdserverpb.MemberAddResponse.decode(answer);
+    const response = await this.#call(`${CLUSTER}/MemberAdd`, request, 'unsent', options);
+    const { member, members } = etcdserverpb.MemberAddResponse.decode(response);
     return { added: memberInfoOf(member ?? {}), members: members.map(memberInfoOf) };
   }
 
@@ -297,7 +297,7 @@ export class ClientCalls {
     return { members: etcdserverpb.MemberPromoteResponse.decode(response).members.map(memberInfoOf) };
   }
 
-  /** Makes any gRPC call of one request and one answer, both as bytes. It is not repeated. */
+  /** Makes any unary gRPC call, with request and response as bytes. It is not retried. */
   async raw(method: string, request: BytesInput, options: CallOptions = {}): Promise<Bytes> {
     return await this.#call(method, bytesOfInput(request, 'the request'), 'never', options);
   }

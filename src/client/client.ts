@@ -5,7 +5,7 @@
  *     await client.put('greeting', 'hello');
  *     for await (const event of client.watch('greeting', { startRevision: 1 })) console.log(event.kv.modRevision);
  *
- * If a server does not answer, reads are repeated at the next endpoint. A write is repeated only if it certainly had no
+ * If a server does not respond, reads are retried at the next endpoint. A write is retried only if it certainly had no
  * effect. Otherwise it rejects, and may or may not have happened: ClientError.definite says which.
  */
 

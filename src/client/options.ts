@@ -1,11 +1,11 @@
 /**
- * Finds options that a call does not have. Programs in JavaScript have no compiler that finds a slip, and an ignored
+ * Finds options that a call does not have. Programs in JavaScript have no compiler that finds a typo, and an ignored
  * option could delete one key in place of many, or wait for ever.
  *
  *     client.get('a/', { prefx: true })        TypeError: get has no option 'prefx': did you mean 'prefix'?
  *     client.lock('a', { deadlineMs: 5 })      a warning: lock has no option 'deadlineMs', only ttl, timeoutMs, signal
  *
- * Others are only told of, because many programs pass the same object to several calls. A call without options pays
+ * Others only cause a warning, because many programs pass the same object to several calls. A call without options pays
  * nothing for this.
  */
 
@@ -16,13 +16,13 @@ import { described, type Extent } from './kv/key-input.ts';
 /** The names of all options, so that the compiler finds one that lacks here. */
 export type Names<Options> = { readonly [Name in keyof Options]-?: true };
 
-/** Shorter words are often other words: `port` is no slip of `sort`. */
-const SLIP_LETTERS_MIN = 5;
+/** Shorter words are often other words: `port` is no typo of `sort`. */
+const TYPO_LETTERS_MIN = 5;
 const WARNINGS_MAX = 100;
 const warned = new Set<string>();
 
 /**
- * Throws a TypeError for a slip. `call` is what has the options, for the message. Without `warns` they may be an object
+ * Throws a TypeError for a typo. `call` is what has the options, for the message. Without `warns` they may be an object
  * with other properties, such as a program's configuration.
  */
 export function checkNames(call: string, options: object, names: Readonly<Record<string, true>>, warns = true): void {
@@ -40,7 +40,7 @@ function checkUnknown(call: string, name: string, names: object, warns: boolean)
   const key = `${call} ${name}`;
   if (warned.has(key) || warned.size === WARNINGS_MAX) return;
   const known = Object.keys(names);
-  const meant = name.length < SLIP_LETTERS_MIN ? undefined : closest(name, known);
+  const meant = name.length < TYPO_LETTERS_MIN ? undefined : closest(name, known);
   if (meant !== undefined) throw new TypeError(`${call} has no option '${name}': did you mean '${meant}'?`);
   warned.add(key);
   if (warns) emitWarning(`${call} has no option '${name}', only ${known.join(', ')}`);

@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Bytes } from '../base/index.ts';
 import { textOf } from './kv/key-input.ts';
 
-/** The name of the method that console.log asks, in Node.js, Bun and Deno. */
+/** The name of the method that console.log calls, in Node.js, Bun and Deno. */
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 
 type Inspect = (value: unknown, options: object) => string;

@@ -27,7 +27,7 @@ export interface RunningServer extends AsyncDisposable {
   readonly dataDir: string;
   /** Aborted if a member stops by itself, for example because its disk has failed. The reason is the error. */
   readonly signal: AbortSignal;
-  /** Stops the server. Calls under way end. Resolves when everything is closed and a temporary directory is removed. */
+  /** Stops the server. Calls in flight end. Resolves when everything is closed and a temporary directory is removed. */
   close(): Promise<void>;
 }
 
@@ -50,7 +50,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
     const { logLevel = 'error', unsafeNoFsync = isTemporary } = options;
     const plans = await plansOf({ ...options, logLevel, unsafeNoFsync }, dataDir, ports);
     for (const plan of plans) members.push(startMember(plan, ports, plans.length === 1));
-    if (members.length > 1) await introduce(members, plans);
+    if (members.length > 1) await sharePeerUrls(members, plans);
     await Promise.all(members.map(({ ready }) => ready));
     return new Running(members, { endpoints: plans.flatMap((plan) => plan.advertiseClientUrls), dataDir, release });
   } catch (error) {
@@ -82,8 +82,8 @@ function startMember(plan: MemberPlan, ports: HeldPorts, isAlone: boolean): Embe
   return member;
 }
 
-/** Tells each member where the others are. Their data has the ports of the last run, which are others. */
-async function introduce(members: readonly EmbeddedMember[], plans: readonly MemberPlan[]): Promise<void> {
+/** Gives each member the peer URLs of the others. Their data still has the ports of the last run. */
+async function sharePeerUrls(members: readonly EmbeddedMember[], plans: readonly MemberPlan[]): Promise<void> {
   const failed = Promise.all(members.map(({ ready }) => ready)).then(() => []);
   const nodes = await Promise.race([Promise.all(members.map(({ node }) => node)), failed]);
   for (const [at, { memberId }] of nodes.entries()) {

@@ -61,7 +61,7 @@ function explained({ endpoint, reason }: Problem): string {
   return line;
 }
 
-/** The error of a connection that the server closes before it has answered. */
+/** The error of a connection that the server closes before it has sent a frame. */
 const CLOSED = 'the server has closed the connection';
 
 function upstreamTls({ config, clock, logger }: OpenUpstreamOptions): PeerTls | undefined {

@@ -140,7 +140,7 @@ describe.each(installed())('the client against $name', (target) => {
     await expect(call).rejects.toBe(reason);
   });
 
-  test('finds the endpoint that answers', async () => {
+  test('finds the endpoint that responds', async () => {
     const failover = connect({ endpoints: [NOBODY, server.server.endpoint] });
     try {
       const { revision } = await failover.put('failover', 'works');
@@ -150,7 +150,7 @@ describe.each(installed())('the client against $name', (target) => {
     }
   });
 
-  test('says that a write was not sent if no endpoint answers, and why', async () => {
+  test('says that a write was not sent if no endpoint responds, and why', async () => {
     // The time ends between two attempts, or during one.
     const deadlines = Array.from({ length: 50 }, (_, n) => 1000 + 7 * n);
     await Promise.all(

@@ -10,7 +10,7 @@ import { connect } from '../../src/client/index.ts';
 import { type RunningServer, startServer } from '../../src/embedded/index.ts';
 import { asLearner, GrpcProxy, withoutLeader } from '../support/grpc-proxy.ts';
 import { authority } from '../support/tls-world.ts';
-import { answer, FakeEndpoint } from './fake-endpoint.ts';
+import { respond, FakeEndpoint } from './fake-endpoint.ts';
 
 let server: RunningServer;
 let address: string;
@@ -26,13 +26,13 @@ test('a host name that gets another address is resolved again', async () => {
   const lookup = vi.spyOn(dns.promises, 'lookup');
   lookup.mockImplementation((async () => [{ address: current, family: 4 }]) as never);
   onTestFinished(() => lookup.mockRestore());
-  const before = await FakeEndpoint.start(answer, current);
+  const before = await FakeEndpoint.start(respond, current);
   const { port } = before;
   await using client = connect({ endpoints: [`db.localhost:${port}`] });
   await client.put('a', '1');
   await before[Symbol.asyncDispose]();
   current = '127.0.0.3';
-  await using after = await FakeEndpoint.start(answer, current, port);
+  await using after = await FakeEndpoint.start(respond, current, port);
   // By itself, grpc-js resolves a name again after 30 s.
   await client.get('a', { deadlineMs: 20_000 });
   expect(after.called).toContain('Range');
@@ -91,7 +91,7 @@ test('TLS to an IP address sends no server name, and checks the address', async 
   const names: unknown[] = [];
   const secure = createSecureServer(await ca.issue({ commonName: 'member', hosts: ['127.0.0.1', 'db.test'] }));
   secure.on('secureConnection', (socket: TLSSocket) => names.push(socket.servername));
-  secure.on('stream', (stream) => answer(stream, 'Range'));
+  secure.on('stream', (stream) => respond(stream, 'Range'));
   await once(secure.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void secure.close());
   const endpoints = [`127.0.0.1:${(secure.address() as AddressInfo).port}`];

@@ -58,12 +58,12 @@ describe.skipIf(!hasTools('etcdctl'))('beside etcdctl', () => {
     start(process.execPath, '--input-type=module', '--eval', HOLDER, server.endpoints.join(), name);
 
   /** Resolves when so many keys stand in line. */
-  async function inLine(name: string, count: number): Promise<void> {
+  async function queued(name: string, count: number): Promise<void> {
     const { count: now, revision } = await client.get(`${name}/`, { prefix: true, countOnly: true });
     if (now === count) return;
     const watch = client.watch(`${name}/`, { prefix: true, startRevision: revision + 1 });
     for await (const _event of watch) break;
-    await inLine(name, count);
+    await queued(name, count);
   }
 
   async function written(value: string): Promise<void> {
@@ -84,13 +84,13 @@ describe.skipIf(!hasTools('etcdctl'))('beside etcdctl', () => {
       'etcdctl put work go && sleep 1 && etcdctl put work go',
     );
     const goEnds = once(go, 'close');
-    await inLine('jobs', 2);
+    await queued('jobs', 2);
     const killed = holder('killed');
-    await inLine('jobs', 3);
+    await queued('jobs', 3);
 
     stopped.kill('SIGSTOP');
     await written('go');
-    // It goes on while somebody else has what was its own.
+    // It resumes while another process holds the lock.
     stopped.kill('SIGCONT');
     expect((await stoppedSays).trim().split('\n').toSorted()).toEqual(['FencedError false', 'LeaseLostError false']);
     expect(await goEnds).toEqual([0, null]);
@@ -99,38 +99,38 @@ describe.skipIf(!hasTools('etcdctl'))('beside etcdctl', () => {
     await using last = await client.lock('jobs');
     const { revision } = await client.put('work', 'last', { fence: last });
 
-    const turns: string[] = [];
+    const holders: string[] = [];
     for await (const { kv } of client.watch('work', { startRevision: 1 })) {
-      if (turns.at(-1) !== textOf(kv.value)) turns.push(textOf(kv.value));
+      if (holders.at(-1) !== textOf(kv.value)) holders.push(textOf(kv.value));
       if (kv.modRevision === revision) break;
     }
-    expect(turns).toEqual(['stopped', 'go', 'killed', 'last']);
+    expect(holders).toEqual(['stopped', 'go', 'killed', 'last']);
   });
 
   test('an election has one leader at a time, and observers get it', async () => {
     const first = start('etcdctl', 'elect', 'boss', 'go-1');
-    await inLine('boss', 1);
+    await queued('boss', 1);
     const election = client.election('boss');
-    const heard = election.observe();
+    const received = election.observe();
     const next = async (): Promise<string | undefined> => {
-      const { value } = await heard.next();
+      const { value } = await received.next();
       return value ? textOf(value.value) : undefined;
     };
     expect(await next()).toBe('go-1');
     const campaign = election.campaign('ts');
-    await inLine('boss', 2);
+    await queued('boss', 2);
     first.kill('SIGINT');
     const leadership = await campaign;
     expect(await next()).toBe('ts');
     const second = start('etcdctl', 'elect', 'boss', 'go-2');
-    await inLine('boss', 2);
+    await queued('boss', 2);
     const listener = start('etcdctl', 'elect', '--listen', 'boss');
-    let told = '';
+    let output = '';
     for await (const text of listener.stdout ?? []) {
-      told += String(text);
-      if (/\n.*\n/.test(told)) break;
+      output += String(text);
+      if (/\n.*\n/.test(output)) break;
     }
-    expect(told).toMatch(/^boss\/[0-9a-f]+\nts\n/);
+    expect(output).toMatch(/^boss\/[0-9a-f]+\nts\n/);
     await leadership.proclaim('ts again');
     expect(await next()).toBe('ts again');
     await leadership.resign();
@@ -138,8 +138,8 @@ describe.skipIf(!hasTools('etcdctl'))('beside etcdctl', () => {
     expect(textOf((await election.leader())?.value ?? Buffer.of())).toBe('go-2');
     second.kill('SIGINT');
     expect(await next()).toBe(undefined);
-    const waiting = heard.next();
-    await heard.return();
+    const waiting = received.next();
+    await received.return();
     expect(await waiting).toEqual({ done: true, value: undefined });
   });
 });

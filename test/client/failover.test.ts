@@ -1,10 +1,10 @@
-/** A client uses another member if one hangs, rejects or is away, and repeats no write that may have had an effect. */
+/** A client uses another member if one hangs, rejects or is down, and retries no write that may have had an effect. */
 
 import { createServer, type Socket } from 'node:net';
 import { afterAll, expect, test } from 'vitest';
 import { Status } from '../../src/base/index.ts';
 import { type Client, connect } from '../../src/client/index.ts';
-import { answer, FakeEndpoint, hang, type Reaction, refuse } from './fake-endpoint.ts';
+import { respond, FakeEndpoint, hang, type Reaction, reject } from './fake-endpoint.ts';
 
 const REFUSED_STREAM = 7;
 
@@ -39,7 +39,7 @@ const failureOf = (call: Promise<unknown>): Promise<unknown> =>
   );
 
 test.concurrent('a write to a hanging member ends early with an unknown outcome, and the next one uses another member', async () => {
-  const all = await world(hang, answer);
+  const all = await world(hang, respond);
   const deadlineMs = 60_000;
   expect(await failureOf(all.client.put('a', '1', { deadlineMs }))).toMatchObject({
     code: 'connectionLost',
@@ -50,8 +50,8 @@ test.concurrent('a write to a hanging member ends early with an unknown outcome,
   expect(putsOf(all)).toEqual([1, 1]);
 });
 
-test.concurrent('a read from a member that hangs is answered by another one', async () => {
-  const { client } = await world(hang, answer);
+test.concurrent('a read from a member that hangs is served by another one', async () => {
+  const { client } = await world(hang, respond);
   expect((await client.get('a', { deadlineMs: 60_000 })).kvs).toEqual([]);
 });
 
@@ -64,16 +64,16 @@ test.concurrent('a watch at a hanging member continues at another one', async ()
 
 test.concurrent('a slow write is waited for', async () => {
   const slow: Reaction = (stream, method) => {
-    if (method === 'Put') setTimeout(() => answer(stream, method), 2500);
-    else answer(stream, method);
+    if (method === 'Put') setTimeout(() => respond(stream, method), 2500);
+    else respond(stream, method);
   };
-  const all = await world(slow, answer);
+  const all = await world(slow, respond);
   await all.client.put('a', '1');
   expect(putsOf(all)).toEqual([1, 0]);
   expect(all.members[0]?.called).toContain('Check');
 });
 
-test.concurrent('a port that accepts and never answers does not use up the deadline of a write', async () => {
+test.concurrent('a port that accepts and never responds does not use up the deadline of a write', async () => {
   const sockets = new Set<Socket>();
   const mute = createServer((socket) => void sockets.add(socket.on('error', () => {})));
   await new Promise<void>((resolve) => mute.listen(0, '127.0.0.1', resolve));
@@ -81,7 +81,7 @@ test.concurrent('a port that accepts and never answers does not use up the deadl
     for (const socket of sockets) socket.destroy();
     mute.close();
   });
-  const all = await world(answer);
+  const all = await world(respond);
   const address = mute.address();
   const port = typeof address === 'object' ? address?.port : undefined;
   const client = connect({ endpoints: [`127.0.0.1:${port}`, ...all.members.map(({ endpoint }) => endpoint)] });
@@ -91,20 +91,20 @@ test.concurrent('a port that accepts and never answers does not use up the deadl
 });
 
 test.concurrent('a member that cannot write is not used again', async () => {
-  const all = await world(refuse(14, 'etcdserver: the log cannot be written'), answer);
+  const all = await world(reject(14, 'etcdserver: the log cannot be written'), respond);
   for (let i = 0; i < 5; i++) await all.client.put('a', String(i));
   expect(putsOf(all)).toEqual([1, 5]);
 });
 
 test.concurrent('if no member can write, each is tried once, and the rejection is returned', async () => {
-  const full = refuse(14, 'etcdserver: the log cannot be written');
+  const full = reject(14, 'etcdserver: the log cannot be written');
   const all = await world(full, full);
   expect(await failureOf(all.client.put('a', '1'))).toMatchObject({ code: 'logFailed', definite: true });
   expect(putsOf(all)).toEqual([1, 1]);
 });
 
 test.concurrent('a write with an unknown outcome is not repeated, and its member is left', async () => {
-  const all = await world(refuse(14, 'etcdserver: request timed out'), answer);
+  const all = await world(reject(14, 'etcdserver: request timed out'), respond);
   expect(await failureOf(all.client.put('a', '1'))).toMatchObject({ code: 'timeout', definite: false });
   expect(putsOf(all)).toEqual([1, 0]);
   await all.client.put('a', '1');
@@ -112,7 +112,7 @@ test.concurrent('a write with an unknown outcome is not repeated, and its member
 });
 
 test.concurrent('a write whose stream is rejected had no effect, and goes to another member', async () => {
-  const all = await world((stream) => stream.close(REFUSED_STREAM), answer);
+  const all = await world((stream) => stream.close(REFUSED_STREAM), respond);
   await all.client.put('a', '1');
   expect(putsOf(all)).toEqual([1, 1]);
 });
@@ -130,7 +130,7 @@ test.concurrent('a write that a GOAWAY leaves out had no effect, and goes to ano
   });
   await new Promise<void>((resolve) => leaving.listen(0, '127.0.0.1', resolve));
   closing.push(() => void leaving.close());
-  const all = await world(answer);
+  const all = await world(respond);
   const address = leaving.address();
   const port = typeof address === 'object' ? address?.port : undefined;
   const client = connect({ endpoints: [`127.0.0.1:${port}`, ...all.members.map(({ endpoint }) => endpoint)] });
@@ -178,7 +178,7 @@ test.concurrent('a deadline and a signal end the wait for a login', async () => 
   expect(await failureOf(client.get('a', { signal: AbortSignal.timeout(20) }))).toMatchObject({ name: 'TimeoutError' });
 });
 
-test.concurrent('watches and keepalives outlast a login that gets no answer', async ({ expect }) => {
+test.concurrent('watches and keepalives outlast a login that gets no response', async ({ expect }) => {
   const { members } = await world(hang);
   const endpoints = members.map(({ endpoint }) => endpoint);
   await using client = connect({ endpoints, credentials: { name: 'ann', password: 'hers' }, deadlineMs: 100 });
@@ -188,41 +188,41 @@ test.concurrent('watches and keepalives outlast a login that gets no answer', as
   expect([watch.ended, alive.signal.aborted]).toEqual([false, false]);
 });
 
-test.concurrent('a lock is given up while its first keepalive has no answer', async () => {
+test.concurrent('a lock is given up while its first keepalive has no response', async () => {
   const abort = new AbortController();
   const client = await userAt((stream, method) => {
     if (method === 'LeaseKeepAlive') abort.abort(new Error('enough'));
-    else if (method !== 'LeaseRevoke') answer(stream, method);
+    else if (method !== 'LeaseRevoke') respond(stream, method);
   });
   expect(await failureOf(client.lock('a', { signal: abort.signal }))).toBe(abort.signal.reason);
 });
 
 test.concurrent('a call that is connecting when its client is closed rejects with a ClientError', async () => {
-  const { client } = await world(answer);
+  const { client } = await world(respond);
   const call = failureOf(client.put('a', '1'));
   client.close();
   expect(await call).toMatchObject({ code: 'canceled', definite: true });
 });
 
 test.concurrent.for(['resume', 'cancel'] as const)('a paused stream ends only after %s', async (how, { expect }) => {
-  const { client } = await world(answer);
-  const heard: unknown[] = [];
+  const { client } = await world(respond);
+  const received: unknown[] = [];
   const stream = client.rawStream('/etcdserverpb.Maintenance/Snapshot', {
-    onMessage: () => heard.push('message'),
-    onEnd: ({ code }) => heard.push(code),
+    onMessage: () => received.push('message'),
+    onEnd: ({ code }) => received.push(code),
   });
   stream.pause();
   stream.halfClose();
-  // These answers come after the end of the stream.
+  // These responses come after the end of the stream.
   for (let i = 0; i < 3; i++) await client.get('a');
   stream[how]();
-  await expect.poll(() => heard).toEqual(how === 'resume' ? ['message', Status.ok] : [Status.canceled]);
+  await expect.poll(() => received).toEqual(how === 'resume' ? ['message', Status.ok] : [Status.canceled]);
 });
 
 test.concurrent('a view that may read but not watch says why', async ({ expect }) => {
-  const rejection = refuse(Status.permissionDenied, 'no watches');
+  const rejection = reject(Status.permissionDenied, 'no watches');
   const { client, members } = await world((stream, method) =>
-    (method === 'Watch' ? rejection : answer)(stream, method),
+    (method === 'Watch' ? rejection : respond)(stream, method),
   );
   await using view = await client.view('a');
   await expect.poll(() => members[0]?.called.filter((method) => method === 'Watch').length).toBeGreaterThan(1);

@@ -1,19 +1,19 @@
-/** A server that speaks gRPC and does with a call what a test wants: answer, reject, or stay silent. */
+/** A server that speaks gRPC and does with a call what a test wants: respond, reject, or stay silent. */
 
 import { createServer, type Http2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 
-/** Answers a call. `method` is the last part of its path: 'Put'. */
+/** Handles a call. `method` is the last part of its path: 'Put'. */
 export type Reaction = (stream: ServerHttp2Stream, method: string) => void;
 
-/** An answer of no bytes: every message of etcd's may be empty. */
-export const answer: Reaction = (stream) => {
+/** A response of no bytes: every message of etcd's may be empty. */
+export const respond: Reaction = (stream) => {
   stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
   stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
   stream.end(Buffer.alloc(5));
 };
 
-export const refuse =
+export const reject =
   (status: number, message: string): Reaction =>
   (stream) => {
     const trailers = { 'grpc-status': String(status), 'grpc-message': message };

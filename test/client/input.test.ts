@@ -58,7 +58,7 @@ describe('endpoints', () => {
     [[], 'no endpoints'],
     ['db:2379', "endpoints must be an array: ['db:2379']"],
     [undefined, "endpoints must be an array of 'host:port'"],
-  ])('%j is refused', (endpoints, message) => {
+  ])('%j is rejected', (endpoints, message) => {
     const options = { endpoints } as unknown as TransportOptions;
     expect(() => connect(options)).toThrow(TypeError);
     expect(() => connect(options)).toThrow(message);
@@ -101,7 +101,7 @@ describe('values of the wrong type', () => {
 
 describe('options', () => {
   test.each([
-    ['a slip', () => client.get('a', given({ prefx: true })), "get has no option 'prefx': did you mean 'prefix'?"],
+    ['a typo', () => client.get('a', given({ prefx: true })), "get has no option 'prefx': did you mean 'prefix'?"],
     ['another case', () => client.put('a', 'b', given({ prevKV: true })), "did you mean 'prevKv'?"],
     ['of a sort', () => client.get('a', { sort: given({ by: 'mod', ordre: 'descend' }) }), "did you mean 'order'?"],
     ['in a transaction', () => client.txn({ success: [get('a', given({ limitt: 1 }))] }), "did you mean 'limit'?"],

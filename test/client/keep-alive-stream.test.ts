@@ -1,7 +1,7 @@
 /**
- * The keepalives of a client whose process is held up, and of servers that are late or silent: a lease is lost only if
- * no server can be said to have kept it. Time is moved by hand; what servers answer waits until the process gets round
- * to hearing it.
+ * The keepalives of a client whose process is paused, and of servers that are late or silent: a lease is lost only if
+ * no server can be said to have kept it. Time is moved by hand; responses wait until the process
+ * receives them.
  */
 
 import { expect, test } from 'vitest';
@@ -16,12 +16,12 @@ import { SimulatedClock } from '../support/simulated-clock.ts';
 const TTL_SECONDS = 6;
 const HEADER = { clusterId: 1n, memberId: 1n, revision: 1, term: 1 };
 
-/** A process that can be paused: time passes and nothing happens, and late timers fire when it goes on. */
+/** A process that can be paused: time passes and nothing happens, and late timers fire when it resumes. */
 class Process implements Pick<Clock, 'now' | 'after'> {
   readonly #simulated = new SimulatedClock();
   #heldMs = 0;
-  /** Called towards the end of each turn: what has come is handed out. */
-  hear: () => void = () => undefined;
+  /** Called towards the end of each event-loop iteration: delivers what has arrived. */
+  receive: () => void = () => undefined;
 
   now(): number {
     return this.#simulated.now() + this.#heldMs;
@@ -29,12 +29,12 @@ class Process implements Pick<Clock, 'now' | 'after'> {
 
   after(delayMs: number, fire: () => void): Timer {
     return this.#simulated.after(delayMs, () => {
-      if (delayMs === 0) this.hear();
+      if (delayMs === 0) this.receive();
       fire();
     });
   }
 
-  holdUp(ms: number): void {
+  pause(ms: number): void {
     this.#heldMs += ms;
   }
 
@@ -49,37 +49,37 @@ interface Arriving {
   readonly to: StreamListeners;
 }
 
-/** Messages that wait to be sent on a stream, and how many can still go in this turn. */
+/** Messages that wait to be sent on a stream, and how many can still go in this event-loop iteration. */
 interface Sending {
   readonly waiting: (() => void)[];
   left: number;
 }
 
-/** Members that answer each keepalive after a time of their own, or never. */
+/** Members that respond to each keepalive after a time of their own, or never. */
 class Members {
-  readonly asked: { readonly endpoint: string; readonly id: bigint }[] = [];
+  readonly requested: { readonly endpoint: string; readonly id: bigint }[] = [];
   streams = 0;
   readonly hasCredentials = false;
   readonly invalidateToken = (): void => undefined;
   readonly #process: Process;
   latencyMs: readonly number[];
   #arriving: Arriving[] = [];
-  /** On one stream; of each turn the process hears something in. */
-  readonly #sentATurn: number;
+  /** Messages per stream and event-loop iteration. */
+  readonly #sentPerTick: number;
   readonly #sending = new Map<StreamListeners, Sending>();
   #current = 0;
 
-  constructor(process: Process, latencyMs: readonly number[], sentATurn = Infinity) {
+  constructor(process: Process, latencyMs: readonly number[], sentPerTick = Infinity) {
     this.#process = process;
     this.latencyMs = latencyMs;
-    this.#sentATurn = sentATurn;
-    process.hear = () => this.#handOut();
+    this.#sentPerTick = sentPerTick;
+    process.receive = () => this.#handOut();
   }
 
   duplex(_method: string, to: StreamListeners): RawStream {
     const number = this.#current;
     const endpoint = `member ${number}`;
-    const sending: Sending = { waiting: [], left: this.#sentATurn };
+    const sending: Sending = { waiting: [], left: this.#sentPerTick };
     this.#sending.set(to, sending);
     this.streams++;
     return {
@@ -87,7 +87,7 @@ class Members {
       send: (message: Bytes) => {
         const id = decodeLeaseKeepAlive(Buffer.from(message));
         sending.waiting.push(() => {
-          this.asked.push({ endpoint, id });
+          this.requested.push({ endpoint, id });
           this.#arriving.push({ at: this.#process.now() + (this.latencyMs[number] ?? 0), id, to });
         });
         send(sending);
@@ -112,7 +112,7 @@ class Members {
     this.#arriving = this.#arriving.filter(({ at }) => at > now);
     for (const { id, to } of come) to.onMessage(encodeLeaseResponse(HEADER, id, TTL_SECONDS));
     for (const sending of this.#sending.values()) {
-      sending.left = this.#sentATurn;
+      sending.left = this.#sentPerTick;
       send(sending);
     }
   }
@@ -131,11 +131,11 @@ function setup(...latencyMs: readonly number[]) {
   return { process, members, client: new KeepAliveStream(members, process) };
 }
 
-test('many keepalives of one turn are not taken for a silent member', () => {
+test('many keepalives of one event-loop iteration are not taken for a silent member', () => {
   const { process, members, client } = setup(1);
   const kept = Array.from({ length: 3000 }, (_, i) => {
     // It takes its time to begin, and nothing can be heard meanwhile.
-    process.holdUp(1);
+    process.pause(1);
     return client.keepAlive(BigInt(i + 1));
   });
   process.run(200);
@@ -143,14 +143,14 @@ test('many keepalives of one turn are not taken for a silent member', () => {
   expect(kept.filter(({ aliveUntil }) => aliveUntil > process.now())).toHaveLength(3000);
 });
 
-test('a process that was paused reads its answers before it gives up a stream or a lease', () => {
+test('a process that was paused reads its responses before it gives up a stream or a lease', () => {
   const { process, members, client } = setup(1);
   const kept = client.keepAlive(1n);
   process.run(200);
-  // Until it is asked again, a third of the TTL later; and the answer waits while the first one ends.
+  // Until the next keepalive, a third of the TTL later; and the response waits while the first one ends.
   process.run(1850);
-  expect(members.asked).toHaveLength(2);
-  process.holdUp(5000);
+  expect(members.requested).toHaveLength(2);
+  process.pause(5000);
   expect(kept.aliveUntil).toBeLessThan(process.now());
   process.run(200);
   expect(kept.signal.aborted).toBe(false);
@@ -162,7 +162,7 @@ test('a process that is paused again and again keeps its leases and its stream',
   const { process, members, client } = setup(50);
   const kept = Array.from({ length: 100 }, (_, i) => client.keepAlive(BigInt(i + 1)));
   for (let i = 0; i < 100; i++) {
-    process.holdUp(1500);
+    process.pause(1500);
     process.run(100);
   }
   expect(kept.filter(({ signal }) => signal.aborted)).toEqual([]);
@@ -174,7 +174,7 @@ test('a slow member keeps the leases: it gets more time after it was given up on
   const kept = Array.from({ length: 100 }, (_, i) => client.keepAlive(BigInt(i + 1)));
   process.run(120_000);
   expect(kept.filter(({ signal }) => signal.aborted)).toEqual([]);
-  // Two times, at the first question: after one second, after two more.
+  // Two times, at the first keepalive: after one second, after two more.
   expect(members.streams).toBe(3);
 });
 
@@ -188,22 +188,22 @@ test('a process that is slow to send spreads its leases over streams', () => {
   expect(members.streams).toBe(20);
   process.run(60_000);
   expect(kept.filter(({ signal }) => signal.aborted)).toEqual([]);
-  // Three a TTL, and not one for each who asks.
-  expect(members.asked.length).toBeLessThan(640 * 32);
+  // Three per TTL, and not one for each caller.
+  expect(members.requested.length).toBeLessThan(640 * 32);
 });
 
 test('a silent member is left for the next one', () => {
   const { process, members, client } = setup(Infinity, Infinity, 1);
   const kept = client.keepAlive(1n);
   process.run(2500);
-  expect(members.asked.map(({ endpoint }) => endpoint)).toEqual(['member 0', 'member 1', 'member 2']);
+  expect(members.requested.map(({ endpoint }) => endpoint)).toEqual(['member 0', 'member 1', 'member 2']);
   expect(kept.aliveUntil).toBeGreaterThan(0);
   members.latencyMs = [1, Infinity, Infinity];
   process.run(60_000);
   expect(kept.signal.aborted).toBe(false);
 });
 
-test('a lease is lost when its TTL has passed since the last answered keepalive was sent', () => {
+test('a lease is lost when its TTL has passed since the last acknowledged keepalive was sent', () => {
   const { process, members, client } = setup(1);
   const kept = client.keepAlive(1n);
   process.run(1000);
@@ -214,7 +214,7 @@ test('a lease is lost when its TTL has passed since the last answered keepalive 
   expect(kept.signal.aborted).toBe(true);
 });
 
-test('a client that is closed refuses to keep a lease alive, and leaves it at that', () => {
+test('a client that is closed rejects a keepalive, and sets no timer', () => {
   const process = new Process();
   const closed = new ClientError(Status.canceled, 'the client is closed');
   const transport = {
@@ -231,7 +231,7 @@ test('a client that is closed refuses to keep a lease alive, and leaves it at th
 });
 
 test.each([true, false])(
-  'a lease outlives a refused token if the client can sign in again: %s',
+  'a lease outlives a rejected token if the client can log in again: %s',
   async (hasCredentials) => {
     const process = new Process();
     const streams: StreamListeners[] = [];

@@ -8,11 +8,11 @@ const asIs = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
 
 /** A member that has keepalives and nothing else. */
 class Keeper {
-  readonly asked: bigint[] = [];
+  readonly requested: bigint[] = [];
   readonly #server = new Server();
   readonly #ttl: number | undefined;
 
-  /** Without a TTL it answers nothing. */
+  /** Without a TTL it never responds. */
   constructor(ttl: number | undefined) {
     this.#ttl = ttl;
     const handler = { path: '/etcdserverpb.Lease/LeaseKeepAlive', requestStream: true, responseStream: true };
@@ -46,7 +46,7 @@ class Keeper {
     call.on('end', () => call.end());
     call.on('data', (bytes: Buffer) => {
       const id = decodeLeaseKeepAlive(bytes);
-      this.asked.push(id);
+      this.requested.push(id);
       if (this.#ttl !== undefined) call.write(encodeLeaseResponse(HEADER, id, this.#ttl));
     });
   }
@@ -59,16 +59,16 @@ afterEach(() => {
   for (const keeper of keepers) keeper.close();
 });
 
-test('a silent member is asked once for each lease before another one is tried', async () => {
+test('a silent member gets one keepalive for each lease before another one is tried', async () => {
   const silent = new Keeper(undefined);
   const good = new Keeper(60);
   keepers = [silent, good];
   const some = connect({ endpoints: [await silent.listen(), await good.listen()] });
   client = some;
   const ids = Array.from({ length: 20 }, (_, i) => BigInt(i + 1));
-  // Twice each: what is the same lease is one question.
+  // Twice each: one lease needs one request.
   const kept = [...ids, ...ids].map((id) => some.keepAlive(id));
   expect(await Promise.all(kept.map(({ begun }) => begun))).toEqual(kept.map(() => 60));
-  expect(silent.asked.toSorted((a, b) => Number(a - b))).toEqual(ids);
-  expect(good.asked.toSorted((a, b) => Number(a - b))).toEqual(ids);
+  expect(silent.requested.toSorted((a, b) => Number(a - b))).toEqual(ids);
+  expect(good.requested.toSorted((a, b) => Number(a - b))).toEqual(ids);
 });

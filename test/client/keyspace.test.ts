@@ -1,4 +1,4 @@
-/** A client within a prefix is told the same of its keys as one that has a store of its own. */
+/** A client within a prefix sees its keys like one that has a store of its own. */
 
 import { type Arbitrary, array, assert, constant, constantFrom, oneof, pre, property } from 'fast-check';
 import { expect, test } from 'vitest';

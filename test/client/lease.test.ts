@@ -9,7 +9,8 @@ const aborted = (signal: AbortSignal): Promise<unknown> =>
     signal.addEventListener('abort', () => resolve(signal.reason), { once: true });
   });
 
-describe.each(installed())('leases of the client against $name', (target) => {
+// The tests wait for real TTLs, so those of both servers run at the same time.
+describe.concurrent.each(installed())('leases of the client against $name', (target) => {
   let server: Running;
   let client: Client;
 
@@ -31,7 +32,7 @@ describe.each(installed())('leases of the client against $name', (target) => {
     await client.leaseRevoke(id);
   });
 
-  test('grants, tells, lists and revokes', async () => {
+  test('grants, describes, lists and revokes', async () => {
     const { id, ttl } = await client.leaseGrant(100);
     expect([id > 0n, ttl]).toEqual([true, 100]);
     expect(await client.leaseGrant(60, { id: -5n })).toEqual({ id: -5n, ttl: 60 });
@@ -40,16 +41,17 @@ describe.each(installed())('leases of the client against $name', (target) => {
     const time = await client.leaseTimeToLive(id, { keys: true });
     expect(time).toMatchObject({ grantedTtl: 100, keys: [Buffer.from('a')] });
     expect(time.ttl).toBeGreaterThan(90);
-    expect(new Set(await client.leaseList())).toEqual(new Set([id, -5n]));
+    expect(await client.leaseList()).toEqual(expect.arrayContaining([id, -5n]));
     await client.leaseRevoke(id);
     await client.leaseRevoke(-5n);
+    expect(await client.leaseList()).not.toContain(id);
     expect((await client.get('a')).count).toBe(0);
     expect(await client.leaseTimeToLive(id)).toEqual({ ttl: -1, grantedTtl: 0, keys: [] });
     await expect(client.leaseRevoke(id)).rejects.toMatchObject({ code: 'leaseNotFound' });
     await expect(client.put('a', '1', { lease: id })).rejects.toMatchObject({ code: 'leaseNotFound' });
   });
 
-  test.concurrent('a registered key is written again when its lease is lost, until it is closed', async () => {
+  test('a registered key is written again when its lease is lost, until it is closed', async () => {
     const registration = await client.register('services/1', 'here', { ttl: 2 });
     const read = async (): Promise<KeyValue | undefined> => (await client.get('services/1')).kvs[0];
     const first = await read();
@@ -67,7 +69,7 @@ describe.each(installed())('leases of the client against $name', (target) => {
     expect([await read(), registration.isRegistered]).toEqual([undefined, false]);
   });
 
-  test.concurrent('a registration ends with its client, and is rejected without a server', async () => {
+  test('a registration ends with its client, and is rejected without a server', async () => {
     const other = connect({ endpoints: [server.server.endpoint] });
     const registration = await other.register('services/2', 'here', { ttl: 2 });
     other.close();
@@ -75,7 +77,7 @@ describe.each(installed())('leases of the client against $name', (target) => {
     await expect(other.register('services/2', 'here')).rejects.toMatchObject({ code: 'canceled' });
   });
 
-  test.concurrent('a lease lives while it is kept alive, and ends when that is stopped', async ({ expect }) => {
+  test('a lease lives while it is kept alive, and ends when that is stopped', async ({ expect }) => {
     // Longer than a process stands still on a busy machine.
     const { id } = await client.leaseGrant(6);
     await client.put('b', '1', { lease: id });
@@ -93,7 +95,7 @@ describe.each(installed())('leases of the client against $name', (target) => {
     expect(alive.signal.aborted).toBe(false);
   });
 
-  test.concurrent('a keepalive reports that its lease does not exist', async () => {
+  test('a keepalive reports that its lease does not exist', async () => {
     const { id } = await client.leaseGrant(12);
     const alive = client.keepAlive(id);
     await alive.begun;
@@ -106,7 +108,7 @@ describe.each(installed())('leases of the client against $name', (target) => {
     expect(never.signal.aborted).toBe(true);
   });
 
-  test.concurrent('a lease without answers is lost after its TTL', async () => {
+  test('a lease without responses is lost after its TTL', async () => {
     const alone = await running(target, takePorts());
     const cut = connect({ endpoints: [alone.server.endpoint] });
     try {

@@ -37,27 +37,27 @@ describe.each(installed())('locks against $name', (target) => {
   });
 
   /** Resolves when so many stand in line. */
-  async function inLine(name: string, count: number): Promise<void> {
+  async function queued(name: string, count: number): Promise<void> {
     while ((await client.get(`${name}/`, { prefix: true, countOnly: true })).count < count);
   }
 
   test('have one holder at a time, in the order of the calls', async () => {
     const order: string[] = [];
-    const first = await client.lock('turns');
+    const first = await client.lock('ordered');
     const others = ['b', 'c', 'd'].map(async (who, index) => {
-      await inLine('turns', index + 1);
-      await using lock = await client.lock('turns');
+      await queued('ordered', index + 1);
+      await using lock = await client.lock('ordered');
       order.push(who);
       expect(lock.isHeld).toBe(true);
       expect(lock.revision).toBeGreaterThan(first.revision);
     });
-    await inLine('turns', 4);
+    await queued('ordered', 4);
     order.push('a');
     await first.release();
     expect(first.isHeld).toBe(false);
     await Promise.all(others);
     expect(order).toEqual(['a', 'b', 'c', 'd']);
-    expect((await client.get('turns/', { prefix: true })).count).toBe(0);
+    expect((await client.get('ordered/', { prefix: true })).count).toBe(0);
   });
 
   test('a call that gives up leaves the queue', async () => {
@@ -67,10 +67,10 @@ describe.each(installed())('locks against $name', (target) => {
     const abort = new AbortController();
     const reason = new Error('enough');
     const waiting = failureOf(client.lock('busy', { signal: abort.signal }));
-    await inLine('busy', 2);
+    await queued('busy', 2);
     abort.abort(reason);
     expect(await waiting).toBe(reason);
-    await inLine('busy', 1);
+    await queued('busy', 1);
     expect((await client.get('busy/', { prefix: true })).count).toBe(1);
   });
 
@@ -147,12 +147,12 @@ describe.each(installed())('locks against $name', (target) => {
     const other = connect({ endpoints: [server.server.endpoint] });
     await other.lock('closed');
     const waiting = failureOf(other.lock('closed'));
-    await inLine('closed', 2);
+    await queued('closed', 2);
     const released = await other.lock('released', { ttl: 4 });
     await released.release();
     const held = await other.lock('left', { ttl: 4 });
     other.close();
-    // A listener may end the process with an error, which an orderly end must not cause.
+    // A listener may end the process with an error, which a clean shutdown must not cause.
     expect(held.signal.aborted).toBe(false);
     await expect.poll(() => held.signal.aborted).toBe(true);
     expect([held.isHeld, released.signal.aborted]).toEqual([false, false]);
@@ -160,13 +160,13 @@ describe.each(installed())('locks against $name', (target) => {
     expect(await waiting).toMatchObject({ code: 'canceled' });
   });
 
-  test('are waited for with another lease when that of the waiting is lost', async () => {
-    const held = await client.lock('patient');
-    const waiting = client.lock('patient');
-    await inLine('patient', 2);
-    const { kvs } = await client.get('patient/', { prefix: true, sort: { by: 'create', order: 'ascend' } });
+  test('are waited for with another lease when that of the waiter is lost', async () => {
+    const held = await client.lock('requeued');
+    const waiting = client.lock('requeued', { ttl: 3 });
+    await queued('requeued', 2);
+    const { kvs } = await client.get('requeued/', { prefix: true, sort: { by: 'create', order: 'ascend' } });
     await client.leaseRevoke(kvs[1]?.lease ?? 0n);
-    await inLine('patient', 2);
+    await queued('requeued', 2);
     await held.release();
     await using lock = await waiting;
     expect(lock.isHeld).toBe(true);
@@ -180,13 +180,13 @@ describe.each(installed())('locks against $name', (target) => {
       routeOf: async () => ({ forth: link, back: link }),
     });
     onTestFinished(() => proxy.close());
-    // Its calls would go on for longer than the test may take.
+    // Its calls would last longer than the test may take.
     const remote = connect({ endpoints: [`127.0.0.1:${PROXY_PORT}`], deadlineMs: 600_000 });
     onTestFinished(() => remote.close());
     await using _held = await client.lock('far');
     const abort = new AbortController();
     const waiting = failureOf(remote.lock('far', { signal: abort.signal }));
-    await inLine('far', 2);
+    await queued('far', 2);
     link.set({ ...HEALTHY, cut: true });
     const reason = new Error('enough');
     abort.abort(reason);
@@ -196,7 +196,7 @@ describe.each(installed())('locks against $name', (target) => {
   test('are shared for reading, and exclusive for writing', async () => {
     const readers = [await client.readLock('book'), await client.readLock('book')];
     const writer = client.writeLock('book');
-    await inLine('book', 3);
+    await queued('book', 3);
     // A reader that comes after a waiting writer waits as well, or the writer might wait for ever.
     expect(await failureOf(client.readLock('book', { timeoutMs: 0 }))).toMatchObject({ code: 'deadlineExceeded' });
     for (const reader of readers) await reader.release();
@@ -220,7 +220,7 @@ describe.each(installed())('locks against $name', (target) => {
     await waiting;
   });
 
-  test('a release lets those go on who wait, also if the barrier is held again at once', async () => {
+  test('a release lets the waiters pass, also if the barrier is held again at once', async () => {
     const barrier = client.barrier('rounds');
     await barrier.hold();
     const held = await client.get('rounds');

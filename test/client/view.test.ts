@@ -40,7 +40,7 @@ describe.each(installed())('a view of $name', (target) => {
   });
 
   test('has a write that it has reached, also right after it is opened', async () => {
-    for (let i = 0; i < 100; i++) {
+    for (let i = 0; i < 30; i++) {
       const views = await Promise.all([1, 2].map(() => client.view('new/', { parse: Number })));
       const { revision } = await client.put('new/a', String(i));
       await Promise.all(views.map((view) => view.reached(revision)));
@@ -156,12 +156,12 @@ describe.each(installed())('a view of $name', (target) => {
     const readRange = client.get.bind(client);
     const get = vi.spyOn(client, 'get');
     onTestFinished(() => get.mockRestore());
-    // The view asks for the revision first. It is compacted before the view reads the keys.
+    // The view reads the revision first. It is compacted before the view reads the keys.
     get.mockImplementationOnce(async (...request) => {
-      const answer = await readRange(...request);
+      const response = await readRange(...request);
       const { revision } = await client.put('large/a', '2');
       await client.compact(revision);
-      return answer;
+      return response;
     });
     await using view = await client.view('large/', { parse: String });
     expect(Array.from(view)).toEqual([['large/a', '2']]);

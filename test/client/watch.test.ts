@@ -50,7 +50,7 @@ describe.each(installed())('a watch on $name', (target) => {
     client.close();
   });
 
-  test('reports later events in order, with the previous pairs', async () => {
+  test('reports later events in order, with the previous values', async () => {
     await client.put(`${prefix}a`, 'before');
     const watch = client.watch(prefix, { prefix: true, prevKv: true });
     const revision = await watch.created;
@@ -85,7 +85,7 @@ describe.each(installed())('a watch on $name', (target) => {
     await closed;
   });
 
-  test('makes more watches at once than it asks for at a time', async () => {
+  test('makes more watches at once than it requests at a time', async () => {
     const watches = Array.from({ length: 700 }, (_, i) => client.watch(`${prefix}${i}`));
     const left = [10, 300, 699];
     for (const i of left) watches[i]?.cancel();
@@ -146,11 +146,11 @@ describe.each(installed())('a watch on $name', (target) => {
     expect(error).toMatchObject({ compactRevision: revision + 1 });
   });
 
-  test("fails with the server's reason, while the others go on", async () => {
+  test("fails with the server's reason, while the others continue", async () => {
     const stream = client.watchStream();
-    const refused = stream.watch('b', { end: 'a' });
+    const rejected = stream.watch('b', { end: 'a' });
     const accepted = stream.watch(`${prefix}a`);
-    await expect(refused.created).rejects.toThrow(WatchCanceledError);
+    await expect(rejected.created).rejects.toThrow(WatchCanceledError);
     await accepted.created;
     await client.put(`${prefix}a`, '1');
     expect(await take(accepted, 1)).toEqual([`put ${prefix}a=1`]);
@@ -187,12 +187,12 @@ describe.each(installed())('a watch on $name', (target) => {
     await watch.created;
     const { revision } = await client.put(`${prefix}other`, '1');
     const stream = client.watchStream();
-    const asked = stream.watch(`${prefix}a`);
-    await asked.created;
+    const requested = stream.watch(`${prefix}a`);
+    await requested.created;
     stream.requestProgress();
-    const next = await asked.batches().next();
+    const next = await requested.batches().next();
     expect(next.done === false && next.value).toEqual({ revision, events: [] });
-    expect(asked.nextRevision).toBe(revision + 1);
+    expect(requested.nextRevision).toBe(revision + 1);
   });
 });
 

@@ -23,7 +23,7 @@ afterAll(async () => {
 
 const keysOf = (kvs: readonly { readonly key: Uint8Array }[]): string[] => kvs.map(({ key }) => textOf(key));
 
-test('requests and answers have keys without the prefix', async () => {
+test('requests and responses have keys without the prefix', async () => {
   await client.put('team-b/x', 'not ours');
   const watch = team.watch('', { prefix: true, startRevision: 1, prevKv: true });
   await team.put('x', '1');
@@ -41,12 +41,12 @@ test('requests and answers have keys without the prefix', async () => {
   expect(scanned).toEqual(['x', 'y']);
   expect(keysOf((await team.del('', { prefix: true, prevKv: true })).previous)).toEqual(['x', 'y']);
   expect((await client.get('team-b/x')).count).toBe(1);
-  const heard: string[] = [];
+  const received: string[] = [];
   for await (const { type, kv, previous: before } of watch) {
-    heard.push(`${type} ${textOf(kv.key)} ${before ? textOf(before.key) : '-'}`);
-    if (heard.length === 5) break;
+    received.push(`${type} ${textOf(kv.key)} ${before ? textOf(before.key) : '-'}`);
+    if (received.length === 5) break;
   }
-  expect(heard).toEqual(['put x -', 'put x x', 'put y -', 'delete x x', 'delete y y']);
+  expect(received).toEqual(['put x -', 'put x x', 'put y -', 'delete x x', 'delete y y']);
 });
 
 test('a watch from the empty key begins at the first key within the prefix', async () => {

@@ -163,7 +163,7 @@ describe('options', () => {
     [{ listenPeerUrls: 'localhost' }, 'the option listenPeerUrls cannot be "localhost": URL scheme'],
     [{ members: 0 }, 'members is a whole number from 1 to 7, not 0'],
     [{ members: 3, name: 'a' }, 'the option name is for one member, not for 3'],
-  ])('%o is refused', async (options, message) => {
+  ])('%o is rejected', async (options, message) => {
     const rejection = await startServer(options).catch((error: unknown) => error);
     expect(rejection).toBeInstanceOf(TypeError);
     expect(String(rejection)).toContain(message);

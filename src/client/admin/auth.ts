@@ -68,8 +68,8 @@ export class Auth {
 
   /** Whether auth is on. */
   async status(options?: CallOptions): Promise<AuthStatus> {
-    const answer = pb.AuthStatusResponse.decode(await this.#read('AuthStatus', pb.AuthStatusRequest, {}, options));
-    return { enabled: answer.enabled, authRevision: numberOf(answer.authRevision) };
+    const response = pb.AuthStatusResponse.decode(await this.#read('AuthStatus', pb.AuthStatusRequest, {}, options));
+    return { enabled: response.enabled, authRevision: numberOf(response.authRevision) };
   }
 
   /** Adds a user. One whose password is undefined can log in only by a client certificate. */
@@ -121,8 +121,8 @@ export class Auth {
 
   /** The permissions of a role. */
   async roleGet(role: string, options?: CallOptions): Promise<readonly Permission[]> {
-    const answer = await this.#read('RoleGet', pb.AuthRoleGetRequest, { role }, options);
-    return pb.AuthRoleGetResponse.decode(answer).perm.map(permissionOf);
+    const response = await this.#read('RoleGet', pb.AuthRoleGetRequest, { role }, options);
+    return pb.AuthRoleGetResponse.decode(response).perm.map(permissionOf);
   }
 
   /** The names of all roles. */

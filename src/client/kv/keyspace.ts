@@ -3,7 +3,7 @@
  *
  *     within 'team-a/'      get('x')                ->  key 'team-a/x'
  *                           get('', prefix)         ->  from 'team-a/' to 'team-a0'
- *     an answer             'team-a/x'              ->  'x'
+ *     a response             'team-a/x'              ->  'x'
  */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, KEY_INFINITY, keyOf, prefixEnd } from '../../base/index.ts';

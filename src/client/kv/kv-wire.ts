@@ -1,4 +1,4 @@
-/** The requests and answers of the KV service as they go on the wire, of the keys of a keyspace. */
+/** The requests and responses of the KV service as they go on the wire, of the keys of a keyspace. */
 
 import { etcdserverpb } from '../../gen/etcd.js';
 import { numberOf } from '../integer.ts';

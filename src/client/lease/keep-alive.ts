@@ -5,15 +5,15 @@
  *                                <- { 7, 0 s }      lost
  *                     (nothing for a TTL)           lost
  *
- * There is at most one unanswered keepalive for a lease, because more of them would not help a server that is late. But
+ * There is at most one outstanding keepalive for a lease, because more of them would not help a server that is late. But
  * if nothing at all comes on a stream for a third of a TTL, the client opens another one, at another member if there is
- * one. A member that was left for that reason gets twice as long the next time, until it answers in time.
+ * one. A member that was left for that reason gets twice as long the next time, until it responds in time.
  *
  * A process that was paused, or busy, has received nothing meanwhile. The member is not to blame for that. So the
- * client looks at the end of a turn of the event loop, when it has received what was waiting. And it measures silence
+ * client checks at the end of an event-loop iteration, when it has received what was waiting. And it measures silence
  * by a clock that stands still while the process does not listen:
  *
- *     ask 7 .... paused for 3 s .... <- { 7, 60 s } ... look: alive, silent for at most 0.2 s
+ *     send 7 .... paused for 3 s .... <- { 7, 60 s } ... check: alive, silent for at most 0.2 s
  */
 
 import { type Bytes, type Clock, Status, type Timer } from '../../base/index.ts';
@@ -36,11 +36,11 @@ export interface KeepAlive {
   readonly signal: AbortSignal;
   /**
    * The time in milliseconds, by `performance.now()`, until which the lease lives if nobody revokes it. 0 before the
-   * first answer.
+   * first response.
    */
   readonly aliveUntil: number;
   /**
-   * Resolves to the TTL in seconds with the server's first answer. Rejects if the lease is lost or `stop` is called
+   * Resolves to the TTL in seconds with the server's first response. Rejects if the lease is lost or `stop` is called
    * before.
    */
   readonly begun: Promise<number>;
@@ -49,13 +49,13 @@ export interface KeepAlive {
 }
 
 const METHOD = '/etcdserverpb.Lease/LeaseKeepAlive';
-/** The time between two looks at all leases. Every lease has a TTL of at least a second. */
-const LOOK_EVERY_MS = 100;
-/** The most that counts as listening between two looks. */
-const LISTENED_MS_MAX = 2 * LOOK_EVERY_MS;
-/** Limits until the first answer, which brings the TTL: for a silent stream, and for the answer itself. */
+/** The time between two ticks, each of which checks all leases. Every lease has a TTL of at least a second. */
+const TICK_MS = 100;
+/** The most that counts as listening between two ticks. */
+const LISTENED_MS_MAX = 2 * TICK_MS;
+/** Limits until the first response, which brings the TTL: for a silent stream, and for the response itself. */
 const FIRST_SILENCE_MS_MAX = 1000;
-const FIRST_ANSWER_MS_MAX = 30_000;
+const FIRST_RESPONSE_MS_MAX = 30_000;
 /** The number of keepalives in a TTL. */
 const PER_TTL = 3;
 
@@ -67,14 +67,14 @@ const FATAL: ReadonlySet<Status> = new Set([
   Status.failedPrecondition,
 ]);
 
-class Kept implements KeepAlive {
+class KeptLease implements KeepAlive {
   readonly id: bigint;
   readonly begun: Promise<number>;
   readonly #controller = new AbortController();
-  readonly #stop: (kept: Kept) => void;
+  readonly #stop: (kept: KeptLease) => void;
   #begin: (ttl: number) => void = () => undefined;
   #giveUp: (error: Error) => void = () => undefined;
-  /** The time at which the unanswered keepalive was sent. All times are monotonic, in milliseconds. */
+  /** The time at which the outstanding keepalive was sent. All times are monotonic, in milliseconds. */
   sentAt: number | undefined;
   /** The same by the clock that counts only listening. */
   sentAtListened = 0;
@@ -86,15 +86,15 @@ class Kept implements KeepAlive {
   /** Runs from the close of the client to the loss. */
   lapse: Timer | undefined;
 
-  constructor(id: bigint, now: number, stop: (kept: Kept) => void) {
+  constructor(id: bigint, now: number, stop: (kept: KeptLease) => void) {
     this.id = id;
     this.#stop = stop;
-    this.lostAt = now + FIRST_ANSWER_MS_MAX;
+    this.lostAt = now + FIRST_RESPONSE_MS_MAX;
     this.begun = new Promise((resolve, reject) => {
       this.#begin = resolve;
       this.#giveUp = reject;
     });
-    // The signal tells of the loss as well, so nobody has to wait for `begun`.
+    // The signal reports the loss as well, so nobody has to wait for `begun`.
     this.begun.catch(() => undefined);
   }
 
@@ -102,8 +102,8 @@ class Kept implements KeepAlive {
     return this.#controller.signal;
   }
 
-  /** Ignores the answer to a keepalive that was sent before this one began. */
-  answered(ttl: number): void {
+  /** Ignores the response to a keepalive that was sent before this one began. */
+  onResponse(ttl: number): void {
     const { sentAt } = this;
     if (sentAt === undefined) return;
     this.sentAt = undefined;
@@ -129,16 +129,16 @@ class Kept implements KeepAlive {
 export class KeepAliveStream {
   readonly #transport: KeepAliveTransport;
   readonly #clock: Pick<Clock, 'now' | 'after'>;
-  readonly #kept = new Map<bigint, Set<Kept>>();
+  readonly #kept = new Map<bigint, Set<KeptLease>>();
   #raw: RawStream | undefined;
   #openAt = 0;
-  #lookedAt = 0;
+  #tickedAt = 0;
   /** The clock that counts only listening. */
   #listenedMs = 0;
   /** By that clock: the time of the last message on the stream, or of its opening. */
-  #heardAt = 0;
+  #receivedAt = 0;
   #attempt = 0;
-  /** How often an endpoint was left for its silence since it has last answered in time. */
+  /** How often an endpoint was left for its silence since it has last responded in time. */
   readonly #silences = new Map<string, number>();
   #timer: Timer | undefined;
 
@@ -158,16 +158,16 @@ export class KeepAliveStream {
 
   keepAlive(id: bigint): KeepAlive {
     const now = this.#clock.now();
-    const kept = new Kept(id, now, (one) => this.#forget(one));
+    const kept = new KeptLease(id, now, (one) => this.#forget(one));
     const some = this.#kept.get(id) ?? new Set();
     this.#kept.set(id, some.add(kept));
-    if (this.#timer === undefined) this.#lookLater();
+    if (this.#timer === undefined) this.#scheduleTick();
     try {
-      // The other leases wait for the next look.
+      // The other leases wait for the next tick.
       if (this.#raw === undefined) this.#openWhenDue(now);
-      else this.#askWhenDue(id, some, now);
+      else this.#sendWhenDue(id, some, now);
     } catch (error) {
-      // The client is closed. A later look would throw again, in a timer.
+      // The client is closed. A later tick would throw again, in a timer.
       this.#forget(kept);
       throw error;
     }
@@ -182,33 +182,33 @@ export class KeepAliveStream {
     }
   }
 
-  #all(): Kept[] {
+  #all(): KeptLease[] {
     return [...this.#kept.values()].flatMap((some) => [...some]);
   }
 
-  /** Looks after the messages that have come by then. */
-  #lookLater(): void {
-    this.#timer = this.#clock.after(LOOK_EVERY_MS, () => {
-      this.#timer = this.#clock.after(0, () => this.#look());
+  /** The tick runs after the messages that have arrived by then. */
+  #scheduleTick(): void {
+    this.#timer = this.#clock.after(TICK_MS, () => {
+      this.#timer = this.#clock.after(0, () => this.#tick());
     });
   }
 
-  #look(): void {
+  #tick(): void {
     const now = this.#clock.now();
     this.#timer = undefined;
-    this.#listenedMs += Math.min(now - this.#lookedAt, LISTENED_MS_MAX);
-    this.#lookedAt = now;
+    this.#listenedMs += Math.min(now - this.#tickedAt, LISTENED_MS_MAX);
+    this.#tickedAt = now;
     for (const kept of this.#all()) {
       if (now >= kept.lostAt) this.#lose(kept, new LeaseLostError(kept.id, 'no server has answered in time'));
     }
     if (this.#kept.size === 0) return;
-    if (this.#timer === undefined) this.#lookLater();
+    if (this.#timer === undefined) this.#scheduleTick();
     if (this.#raw !== undefined && this.#isSilent(this.#raw)) {
       this.#silences.set(this.#raw.endpoint, this.#silencesOf(this.#raw) + 1);
       this.#giveUp(this.#raw);
     }
     if (this.#raw === undefined) this.#openWhenDue(now);
-    else this.#askAllDue(now);
+    else this.#sendAllDue(now);
   }
 
   #silencesOf({ endpoint }: RawStream): number {
@@ -216,19 +216,19 @@ export class KeepAliveStream {
   }
 
   #isSilent(raw: RawStream): boolean {
-    const patience = 2 ** this.#silencesOf(raw);
+    const deadline = 2 ** this.#silencesOf(raw);
     return this.#all().some(
       ({ sentAt, sentAtListened, everyMs }) =>
-        sentAt !== undefined && this.#listenedMs - Math.max(sentAtListened, this.#heardAt) >= everyMs * patience,
+        sentAt !== undefined && this.#listenedMs - Math.max(sentAtListened, this.#receivedAt) >= everyMs * deadline,
     );
   }
 
-  #askAllDue(now: number): void {
-    for (const [id, some] of this.#kept) this.#askWhenDue(id, some, now);
+  #sendAllDue(now: number): void {
+    for (const [id, some] of this.#kept) this.#sendWhenDue(id, some, now);
   }
 
   /** Sends one keepalive for all who keep this lease alive. */
-  #askWhenDue(id: bigint, some: ReadonlySet<Kept>, now: number): void {
+  #sendWhenDue(id: bigint, some: ReadonlySet<KeptLease>, now: number): void {
     let isDue = false;
     for (const kept of some) {
       if (kept.sentAt !== undefined) return;
@@ -245,7 +245,7 @@ export class KeepAliveStream {
 
   #openWhenDue(now: number): void {
     if (now < this.#openAt) return;
-    this.#heardAt = this.#listenedMs;
+    this.#receivedAt = this.#listenedMs;
     const raw: RawStream = this.#transport.duplex(
       METHOD,
       {
@@ -260,12 +260,12 @@ export class KeepAliveStream {
     );
     this.#raw = raw;
     for (const kept of this.#all()) kept.nextAt = 0;
-    this.#askAllDue(now);
+    this.#sendAllDue(now);
   }
 
   #receive({ endpoint }: RawStream, message: Bytes): void {
     this.#attempt = 0;
-    this.#heardAt = this.#listenedMs;
+    this.#receivedAt = this.#listenedMs;
     const { ID, TTL } = etcdserverpb.LeaseKeepAliveResponse.decode(message);
     const id = bigintOf(ID);
     const ttl = numberOf(TTL);
@@ -276,7 +276,7 @@ export class KeepAliveStream {
       }
       if (kept.sentAt !== undefined && this.#listenedMs - kept.sentAtListened < kept.everyMs)
         this.#silences.delete(endpoint);
-      kept.answered(ttl);
+      kept.onResponse(ttl);
     }
   }
 
@@ -299,12 +299,12 @@ export class KeepAliveStream {
     this.#openAt = this.#clock.now() + backoffMs(++this.#attempt);
   }
 
-  #lose(kept: Kept, error: Error): void {
+  #lose(kept: KeptLease, error: Error): void {
     this.#forget(kept);
     kept.lose(error);
   }
 
-  #forget(kept: Kept): void {
+  #forget(kept: KeptLease): void {
     const some = this.#kept.get(kept.id);
     some?.delete(kept);
     if (some?.size === 0) this.#kept.delete(kept.id);

@@ -1,6 +1,6 @@
 /**
- * The leases that a client keeps alive, on several streams. grpc-js sends one message a stream in each turn of the
- * event loop. In a busy process the turns are long, so a single stream could not renew thousands of leases in time.
+ * The leases that a client keeps alive, on several streams. grpc-js sends one message per stream in each
+ * event-loop iteration. In a busy process these are long, so a single stream could not renew thousands of leases in time.
  *
  *     1 2 3 ... 32      one stream
  *     ... 1024          a stream for each 32
@@ -11,7 +11,7 @@ import type { Clock } from '../../base/index.ts';
 import { REAL_CLOCK } from '../../clock/index.ts';
 import { type KeepAlive, KeepAliveStream, type KeepAliveTransport } from './keep-alive.ts';
 
-const LEASES_A_STREAM = 32;
+const LEASES_PER_STREAM = 32;
 const STREAMS_MAX = 32;
 
 export class KeepAlives {
@@ -38,7 +38,7 @@ export class KeepAlives {
     const own = streams.find((stream) => stream.keeps(id));
     if (own !== undefined) return own;
     const emptiest = streams.toSorted((a, b) => a.size - b.size)[0];
-    if (emptiest !== undefined && (emptiest.size < LEASES_A_STREAM || streams.length === STREAMS_MAX)) return emptiest;
+    if (emptiest !== undefined && (emptiest.size < LEASES_PER_STREAM || streams.length === STREAMS_MAX)) return emptiest;
     const added = new KeepAliveStream(this.#transport, this.#clock);
     streams.push(added);
     return added;

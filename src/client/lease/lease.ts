@@ -6,8 +6,8 @@
  *     await client.put('service/a', 'here', { lease: id });
  *     alive.signal.addEventListener('abort', () => console.log(alive.signal.reason));
  *
- * The client counts a lease as lost when the server says so, or when the TTL has passed without an answer. It counts
- * the TTL from the moment at which it sent the last keepalive that was answered, so it is never later than the server.
+ * The client counts a lease as lost when the server says so, or when the TTL has passed without a response. It counts
+ * the TTL from the moment at which it sent the last keepalive that got a response, so it is never later than the server.
  */
 
 import { etcdserverpb } from '../../gen/etcd.js';
@@ -18,7 +18,7 @@ import { withJson } from '../printing.ts';
 /** A new lease. */
 export interface LeaseGrantResult {
   readonly id: bigint;
-  /** Seconds. May be more than was asked for. */
+  /** Seconds. May be more than was requested. */
   readonly ttl: number;
 }
 
@@ -28,7 +28,7 @@ export interface LeaseTimeResult {
   readonly ttl: number;
   /** The whole TTL in seconds. */
   readonly grantedTtl: number;
-  /** The keys of the lease, if they were asked for. Only those with the prefix of `within`. */
+  /** The keys of the lease, if they were requested. Only those with the prefix of `within`. */
   readonly keys: readonly Uint8Array[];
 }
 

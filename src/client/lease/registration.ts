@@ -9,8 +9,7 @@
  *     key ........ lost (paused for 30 s) .. key ............ close()
  */
 
-import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../transport/deadline.ts';
 import { Status } from '../../base/index.ts';
 import type { ClientCalls } from '../calls.ts';
 import { ClientError } from '../error.ts';
@@ -85,8 +84,7 @@ export class Registration implements AsyncDisposable {
   async #keep(first: Session): Promise<void> {
     const { signal } = this.#closing;
     for (let session: Session | undefined = first; session !== undefined; session = await this.#again()) {
-      const { signal: lost } = session;
-      if (!lost.aborted) await once(lost, 'abort', { signal }).catch(() => undefined);
+      await eitherAborted(session.signal, signal);
       if (signal.aborted) await session.close();
     }
   }
@@ -102,7 +100,7 @@ export class Registration implements AsyncDisposable {
       } catch (error) {
         if (error instanceof ClientError && error.status === Status.canceled) return undefined;
         this.#failure = error instanceof Error ? error : new Error(String(error));
-        await sleep(backoffMs(attempt));
+        await sleep(backoffMs(attempt), signal);
       }
     }
     return undefined;
@@ -111,4 +109,15 @@ export class Registration implements AsyncDisposable {
   static {
     printAs('Registration', Registration.prototype, ({ isRegistered, failure }) => ({ isRegistered, failure }));
   }
+}
+
+function eitherAborted(...signals: readonly AbortSignal[]): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      for (const signal of signals) signal.removeEventListener('abort', done);
+      resolve();
+    };
+    for (const signal of signals) signal.addEventListener('abort', done);
+    if (signals.some(({ aborted }) => aborted)) done();
+  });
 }

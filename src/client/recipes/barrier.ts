@@ -4,7 +4,7 @@
  *
  *     const ready = client.barrier('migrated');
  *     await ready.hold();      await ready.wait({ timeoutMs: 60_000 });      in others
- *     await ready.release();                                                 … which then go on
+ *     await ready.release();                                                 … which then continue
  */
 
 import type { ClientCalls } from '../calls.ts';
@@ -12,7 +12,7 @@ import { checkName } from '../kv/key-input.ts';
 import { checkNames } from '../options.ts';
 import { Deadline, WAIT, type WaitOptions } from '../transport/deadline.ts';
 import type { CallOptions } from '../transport/transport.ts';
-import { persistently, untilChanged } from './wait-queue.ts';
+import { retryTransient, untilChanged } from './wait-queue.ts';
 
 /** Options of `Barrier.hold`. */
 export interface HoldOptions extends CallOptions {
@@ -37,7 +37,7 @@ export class Barrier {
     await this.#client.put(this.name, '', options);
   }
 
-  /** Opens the barrier: all who wait go on. Rejects with a ClientError. */
+  /** Opens the barrier: all who wait continue. Rejects with a ClientError. */
   async release(options: CallOptions = {}): Promise<void> {
     await this.#client.del(this.name, options);
   }
@@ -48,22 +48,22 @@ export class Barrier {
    */
   async wait(options: WaitOptions = {}): Promise<void> {
     checkNames('wait', options, WAIT);
-    const patience = new Deadline(`the barrier '${this.name}' was not released`, options);
-    const { signal } = patience;
+    const deadline = new Deadline(`the barrier '${this.name}' was not released`, options);
+    const { signal } = deadline;
     try {
       let heldAt: number | undefined;
       for (;;) {
-        const { kvs, revision } = await persistently(signal, () => this.#client.get(this.name, { signal }));
+        const { kvs, revision } = await retryTransient(signal, () => this.#client.get(this.name, { signal }));
         const createRevision = kvs[0]?.createRevision;
         heldAt ??= createRevision;
         // A key that was created again was released in between.
         if (createRevision === undefined || createRevision !== heldAt) return;
-        if (patience.isNone) throw patience.tooLate();
+        if (deadline.isZero) throw deadline.timeoutError();
         const release = { startRevision: revision + 1, filters: ['noPut'], signal } as const;
         if (await untilChanged(this.#client, this.name, release)) return;
       }
     } finally {
-      patience.end();
+      deadline.end();
     }
   }
 }

@@ -12,20 +12,20 @@ import { type BytesInput, checkName } from '../kv/key-input.ts';
 import type { KeyValue } from '../message.ts';
 import { printAs } from '../printing.ts';
 import type { CallOptions } from '../transport/transport.ts';
-import { leavable } from '../watch/cancellable-iterator.ts';
-import { Lock, type LockOptions, type Turn, takeTurn } from './lock.ts';
-import { type Place, persistently, untilChanged } from './wait-queue.ts';
+import { cancellable } from '../watch/cancellable-iterator.ts';
+import { Lock, type LockOptions, type Ownership, acquireOwnership } from './lock.ts';
+import { type QueueEntry, retryTransient, untilChanged } from './wait-queue.ts';
 
 /** The leadership of an election. It lasts until `resign`, or until its lease is lost or its key is deleted. */
 export class Leadership extends Lock {
   readonly #client: ClientCalls;
-  readonly #place: Place;
+  readonly #entry: QueueEntry;
 
   /** @internal */
-  constructor(client: ClientCalls, name: string, turn: Turn) {
-    super(client, name, turn);
+  constructor(client: ClientCalls, name: string, ownership: Ownership) {
+    super(client, name, ownership);
     this.#client = client;
-    this.#place = turn.place;
+    this.#entry = ownership.entry;
   }
 
   /**
@@ -33,7 +33,7 @@ export class Leadership extends Lock {
    * ClientError.
    */
   async proclaim(value: BytesInput, options: CallOptions = {}): Promise<void> {
-    await this.#client.put(this.#place.key, value, { ...options, lease: this.lease, fence: this });
+    await this.#client.put(this.#entry.key, value, { ...options, lease: this.lease, fence: this });
   }
 
   /** Ends the leadership, so that the next candidate leads. The same as `release`. */
@@ -64,8 +64,8 @@ export class Election {
    */
   async campaign(value: BytesInput, options: LockOptions = {}): Promise<Leadership> {
     const { name } = this;
-    const turn = await takeTurn(this.#client, { name, own: name, others: `${name}/`, value }, options);
-    return new Leadership(this.#client, name, turn);
+    const ownership = await acquireOwnership(this.#client, { name, own: name, others: `${name}/`, value }, options);
+    return new Leadership(this.#client, name, ownership);
   }
 
   /** The leader's key and value; undefined if there is no leader. Rejects with a ClientError. */
@@ -75,12 +75,12 @@ export class Election {
 
   /**
    * Yields the present leader, and again after each change of the leader or its value; undefined while there is none.
-   * A slow reader gets only the newest. Throws the reason of `signal`, or a ClientError that no retry can mend.
+   * A slow reader gets only the newest. Throws the reason of `signal`, or a ClientError that no retry can fix.
    */
   observe({ signal }: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<KeyValue | undefined, void, undefined> {
     const left = new AbortController();
     const either = signal === undefined ? left.signal : AbortSignal.any([signal, left.signal]);
-    return leavable(this.#leaders(either, left.signal), () => left.abort());
+    return cancellable(this.#leaders(either, left.signal), () => left.abort());
   }
 
   async *#leaders(signal: AbortSignal, left: AbortSignal): AsyncGenerator<KeyValue | undefined, void, undefined> {
@@ -88,7 +88,7 @@ export class Election {
     let isFirst = true;
     try {
       for (;;) {
-        const { leader, revision } = await persistently(signal, () => this.#read({ signal }));
+        const { leader, revision } = await retryTransient(signal, () => this.#read({ signal }));
         if (isFirst || !isSameLeader(leader, last)) yield leader;
         isFirst = false;
         last = leader;

@@ -20,7 +20,7 @@ import { checkNames, type Names } from '../options.ts';
 import { printAs } from '../printing.ts';
 import { Deadline, WAIT, type WaitOptions } from '../transport/deadline.ts';
 import type { Fence } from './fence.ts';
-import { enterLine, guardKey, type Place, untilChanged, whoIsBefore } from './wait-queue.ts';
+import { enqueue, guardKey, type QueueEntry, untilChanged, findPredecessor } from './wait-queue.ts';
 
 /** Options of locks and of `Election.campaign`. */
 export interface LockOptions extends WaitOptions {
@@ -36,7 +36,7 @@ export interface LockOptions extends WaitOptions {
 const LOCK: Names<LockOptions> = { ttl: true, ...WAIT };
 
 /** The keys of a kind of lock. */
-export interface LineOptions {
+export interface QueueOptions {
   readonly name: string;
   /** The prefix of the holder's key, without the last slash. */
   readonly own: string;
@@ -61,15 +61,15 @@ export class Lock implements Fence, AsyncDisposable {
   readonly #ended = new AbortController();
 
   /** @internal */
-  constructor(client: ClientCalls, name: string, { place, session, revision }: Turn) {
+  constructor(client: ClientCalls, name: string, { entry, session, revision }: Ownership) {
     this.name = name;
-    this.key = client.keyInStore(place.key);
-    this.revision = place.revision;
+    this.key = client.keyInStore(entry.key);
+    this.revision = entry.revision;
     this.#session = session;
     const onLeaseLost = (): void => this.#lose(session.signal.reason);
     if (session.signal.aborted) onLeaseLost();
     session.signal.addEventListener('abort', onLeaseLost, { once: true });
-    guardKey(client, place, revision, this.#ended.signal).catch((error: unknown) => {
+    guardKey(client, entry, revision, this.#ended.signal).catch((error: unknown) => {
       // The locks of a closed client last until their TTL has passed.
       const isClientClosed = error instanceof ClientError && error.status === Status.canceled;
       if (this.#ended.signal.aborted || isClientClosed) return;
@@ -116,56 +116,56 @@ export class Lock implements Fence, AsyncDisposable {
   }
 }
 
-export interface Turn {
-  readonly place: Place;
+export interface Ownership {
+  readonly entry: QueueEntry;
   readonly session: Session;
   /** A revision at which the key was the first in the queue. */
   readonly revision: number;
 }
 
 /**
- * Waits in line for the caller's turn. If its lease is lost meanwhile, because no server could be reached for example,
- * it goes to the end of the line with another one. If it rejects, the caller has left the line.
+ * Waits until the caller is the first in the queue. If its lease is lost meanwhile, because no server could be reached for example,
+ * it goes to the end of the queue with another one. If it rejects, the caller has left the queue.
  */
-export async function takeTurn(client: ClientCalls, line: LineOptions, options: LockOptions): Promise<Turn> {
+export async function acquireOwnership(client: ClientCalls, queue: QueueOptions, options: LockOptions): Promise<Ownership> {
   checkNames('a lock', options, LOCK);
-  const patience = new Deadline(`'${line.name}' was not free`, options);
+  const deadline = new Deadline(`'${queue.name}' was not free`, options);
   try {
     for (;;) {
       try {
-        return await standInLine(client, line, options.ttl, patience);
+        return await waitInQueue(client, queue, options.ttl, deadline);
       } catch (error) {
         const isLost =
           error instanceof LeaseLostError || (error instanceof ClientError && error.code === 'leaseNotFound');
-        if (!isLost || patience.signal.aborted) throw error;
+        if (!isLost || deadline.signal.aborted) throw error;
       }
     }
   } finally {
-    patience.end();
+    deadline.end();
   }
 }
 
 /** Rejects with a LeaseLostError if the lease is lost. */
-async function standInLine(
+async function waitInQueue(
   client: ClientCalls,
-  { own, others, value }: LineOptions,
+  { own, others, value }: QueueOptions,
   ttl: number | undefined,
-  patience: Deadline,
-): Promise<Turn> {
-  const session = await Session.begin(client, { ttl, signal: patience.signal });
-  const both = new Deadline('', { signal: patience.signal });
+  deadline: Deadline,
+): Promise<Ownership> {
+  const session = await Session.begin(client, { ttl, signal: deadline.signal });
+  const both = new Deadline('', { signal: deadline.signal });
   both.follow(session.signal);
   const { signal } = both;
   try {
-    const place = await enterLine(client, `${own}/${session.lease.toString(16)}`, value, session.lease, signal);
+    const entry = await enqueue(client, `${own}/${session.lease.toString(16)}`, value, session.lease, signal);
     for (;;) {
-      const before = await whoIsBefore(client, place, others, signal);
-      if (before.key === undefined) return { place, session, revision: before.revision };
-      if (patience.isNone) throw patience.tooLate();
+      const before = await findPredecessor(client, entry, others, signal);
+      if (before.key === undefined) return { entry, session, revision: before.revision };
+      if (deadline.isZero) throw deadline.timeoutError();
       await untilChanged(client, before.key, { startRevision: before.revision + 1, filters: ['noPut'], signal });
     }
   } catch (error) {
-    // Leaves the line.
+    // Leaves the queue.
     await session.abandon();
     throw error;
   } finally {
@@ -179,5 +179,5 @@ export async function acquire(client: ClientCalls, name: string, kind: LockKind,
   checkName(name);
   const own = kind === 'exclusive' ? name : `${name}/${kind}`;
   const others = kind === 'read' ? `${name}/write/` : `${name}/`;
-  return new Lock(client, name, await takeTurn(client, { name, own, others, value: '' }, options));
+  return new Lock(client, name, await acquireOwnership(client, { name, own, others, value: '' }, options));
 }

@@ -1,10 +1,10 @@
 /**
- * Lines of processes that wait for the same lock. Each process has its own key under a common prefix, and the keys are
- * ordered by their creation. etcd's recipes (clientv3/concurrency) do the same, so Go programs wait in the same line:
+ * Queues of processes that wait for the same lock. Each process has its own key under a common prefix, and the keys are
+ * ordered by their creation. etcd's recipes (clientv3/concurrency) do the same, so Go programs wait in the same queue:
  *
- *     jobs/694d9c  created at 12     has its turn
+ *     jobs/694d9c  created at 12     holds the lock
  *     jobs/694da1  created at 15     waits until jobs/694d9c is gone
- *     jobs/694db0  created at 19     waits until jobs/694da1 is gone, and looks again
+ *     jobs/694db0  created at 19     waits until jobs/694da1 is gone, and checks again
  *
  * A key is deleted with its owner's lease. So a process that has died holds up the others for at most its TTL.
  */
@@ -20,7 +20,7 @@ import { backoffMs } from '../transport/backoff.ts';
 import { sleep } from '../transport/deadline.ts';
 import type { WatchOptions } from '../watch/watch-stream.ts';
 
-export interface Place {
+export interface QueueEntry {
   /** The key as the client sees it, without its prefix. */
   readonly key: string;
   readonly lease: bigint;
@@ -28,16 +28,16 @@ export interface Place {
   readonly revision: number;
 }
 
-/** Creates a key at the end of the line. Repeats that until it succeeds, or until `signal` is aborted. */
-export async function enterLine(
+/** Creates a key at the end of the queue. Repeats that until it succeeds, or until `signal` is aborted. */
+export async function enqueue(
   client: ClientCalls,
   key: string,
   value: BytesInput,
   lease: bigint,
   signal: AbortSignal,
-): Promise<Place> {
+): Promise<QueueEntry> {
   // This write can be repeated safely: only this lease uses the key, and the compare lets it be created only once.
-  const { succeeded, revision, results } = await persistently(signal, () =>
+  const { succeeded, revision, results } = await retryTransient(signal, () =>
     client.txn(
       {
         compare: [{ key, target: 'create', result: '=', to: 0 }],
@@ -55,23 +55,23 @@ export async function enterLine(
  * Finds the last key under `prefix` that was created before this one, if any, and the revision of the read. Rejects
  * with a LeaseLostError if this one is gone.
  */
-export async function whoIsBefore(
+export async function findPredecessor(
   client: ClientCalls,
-  { key, lease, revision }: Place,
+  { key, lease, revision }: QueueEntry,
   prefix: string,
   signal: AbortSignal,
 ): Promise<{ readonly key: Uint8Array | undefined; readonly revision: number }> {
   const before = { prefix: true, maxCreateRevision: revision - 1, keysOnly: true, limit: 1 } as const;
-  const answer = await persistently(signal, () =>
+  const response = await retryTransient(signal, () =>
     client.txn(
       { success: [get(key), get(prefix, { ...before, sort: { by: 'create', order: 'descend' } })] },
       { signal },
     ),
   );
-  const [own] = keysOf(answer.results[0]);
+  const [own] = keysOf(response.results[0]);
   if (own?.createRevision !== revision) throw new LeaseLostError(lease, `${key} is gone`);
-  const [last] = keysOf(answer.results[1]);
-  return { key: last?.key, revision: answer.revision };
+  const [last] = keysOf(response.results[1]);
+  return { key: last?.key, revision: response.revision };
 }
 
 /**
@@ -80,11 +80,11 @@ export async function whoIsBefore(
  */
 export async function guardKey(
   client: ClientCalls,
-  place: Place,
+  entry: QueueEntry,
   revision: number,
   signal: AbortSignal,
 ): Promise<never> {
-  const { key, lease } = place;
+  const { key, lease } = entry;
   let startRevision = revision + 1;
   for (let attempt = 1; ; attempt++) {
     try {
@@ -94,8 +94,8 @@ export async function guardKey(
       if (signal.aborted) throw error;
       await sleep(backoffMs(attempt), signal);
     }
-    const found = await persistently(signal, () => client.get(key, { keysOnly: true, signal }));
-    if (found.kvs[0]?.createRevision !== place.revision) break;
+    const found = await retryTransient(signal, () => client.get(key, { keysOnly: true, signal }));
+    if (found.kvs[0]?.createRevision !== entry.revision) break;
     startRevision = found.revision + 1;
   }
   throw new LeaseLostError(lease, `${key} is gone`);
@@ -112,8 +112,8 @@ export async function untilChanged(client: ClientCalls, key: BytesInput, options
   return false;
 }
 
-/** Repeats a call until a server answers it. Only for calls that can be repeated safely. */
-export async function persistently<T>(signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
+/** Retries a call until a server responds. Only for idempotent calls. */
+export async function retryTransient<T>(signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await call();

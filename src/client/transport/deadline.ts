@@ -31,7 +31,7 @@ export class Deadline {
     checkSignal(signal);
     this.#what = what;
     this.#timeoutMs = timeoutMs;
-    const end = (): void => this.#controller.abort(this.tooLate());
+    const end = (): void => this.#controller.abort(this.timeoutError());
     if (timeoutMs && timeoutMs < Infinity) this.#timer = REAL_CLOCK.after(timeoutMs, end);
     if (signal) this.follow(signal);
   }
@@ -41,11 +41,11 @@ export class Deadline {
   }
 
   /** Whether the caller does not want to wait at all. */
-  get isNone(): boolean {
+  get isZero(): boolean {
     return this.#timeoutMs === 0;
   }
 
-  tooLate(): ClientError {
+  timeoutError(): ClientError {
     return new ClientError(Status.deadlineExceeded, `${this.#what} within ${this.#timeoutMs} ms`);
   }
 

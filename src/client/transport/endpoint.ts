@@ -9,7 +9,7 @@
  *     unix:/run/db.sock    as it stands; so are all other schemes that gRPC resolves
  */
 
-import { BlockList, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import { type ChannelOptions, credentials, Client as GrpcClient } from '@grpc/grpc-js';
 import { textOf } from '../kv/key-input.ts';
 import { credentialsForAddress } from './ip-credentials.ts';
@@ -58,11 +58,9 @@ const CHANNEL_OPTIONS: ChannelOptions = {
   'grpc-node.flow_control_window': 1024 * 1024,
 };
 
-/** Addresses that mean this host. A proxy would take them for its own. */
-const LOCAL = new BlockList();
-LOCAL.addSubnet('127.0.0.0', 8);
-LOCAL.addAddress('0.0.0.0');
-LOCAL.addRange('::', '::1', 'ipv6');
+/** Loopback and unspecified addresses, and names for them. A proxy would take them for its own. */
+const LOCAL_ADDRESS = /^(?:(?:::ffff:)?127\.[\d.]+|0\.0\.0\.0|[0:]+1?)$/i;
+const LOCAL_NAME = /(?:^|\.)localhost\.?$/i;
 
 /** Returns the single endpoints. Throws a TypeError that says what is wanted. */
 export function endpointsOf(endpoints: readonly string[]): string[] {
@@ -107,7 +105,8 @@ export function addressOf(endpoint: string): Address {
 export function grpcClientOf(endpoint: string, tls: ClientTls | undefined): GrpcClient {
   const { target, scheme } = addressOf(endpoint);
   const host = hostOf(target);
-  const options = isLocal(host) ? { ...CHANNEL_OPTIONS, 'grpc.enable_http_proxy': 0 } : CHANNEL_OPTIONS;
+  const isLocal = (isIP(host) === 0 ? LOCAL_NAME : LOCAL_ADDRESS).test(host);
+  const options = isLocal ? { ...CHANNEL_OPTIONS, 'grpc.enable_http_proxy': 0 } : CHANNEL_OPTIONS;
   const isSecure = scheme === 'https' || (tls !== undefined && scheme !== 'http');
   if (!isSecure) return new GrpcClient(target, credentials.createInsecure(), options);
   const { ca, cert, key, serverName, verifies = true } = tls ?? {};
@@ -127,11 +126,6 @@ function hostOf(target: string): string {
   const [first = ''] = target.replace(/^(?:dns|ipv4|ipv6):(?:\/\/[^/]*\/)?/, '').split(',');
   if (isIP(first) !== 0) return first;
   return first.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
-}
-
-function isLocal(host: string): boolean {
-  const version = isIP(host);
-  return version === 0 ? /(?:^|\.)localhost\.?$/i.test(host) : LOCAL.check(host, version === 4 ? 'ipv4' : 'ipv6');
 }
 
 /** Throws a TypeError for a path, which OpenSSL would ignore, or call a lack of a start line. */

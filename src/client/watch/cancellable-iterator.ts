@@ -6,8 +6,8 @@
  * A generator looks at `return` only when its next value has come, which may be never.
  */
 
-/** Calls `leave` before the generator hears that its reader leaves. It must end what the generator waits for. */
-export function leavable<T>(
+/** Calls `leave` before the generator learns that its reader leaves. It must end what the generator waits for. */
+export function cancellable<T>(
   generator: AsyncGenerator<T, void, undefined>,
   leave: () => void,
 ): AsyncGenerator<T, void, undefined> {

@@ -2,7 +2,7 @@
  * A range of keys in memory, kept current by a watch.
  *
  *     const config = await client.view('config/', { parse: JSON.parse });
- *     config.get('config/site')                        at once, without asking a server
+ *     config.get('config/site')                        at once, without a call to a server
  *     config.on('change', ({ key, value }) => …)
  *
  * The view reads the range at one revision and watches it from the next one on. After a lost connection it reads the
@@ -62,13 +62,13 @@ interface Entry<T> {
   readonly value: { readonly parsed: T } | undefined;
 }
 
-const ASK_EVERY_MS = 1000;
-const FRESH_MS = 3 * ASK_EVERY_MS;
+const PROGRESS_INTERVAL_MS = 1000;
+const FRESH_MS = 3 * PROGRESS_INTERVAL_MS;
 const READS_MAX = 5;
 
 type Listeners<T> = { readonly [Name in keyof ViewEvents<T>]: Set<(event: ViewEvents<T>[Name]) => void> };
 
-/** A range of keys in memory. Made by `client.view(prefix)`. Reading it does not ask a server. */
+/** A range of keys in memory. Made by `client.view(prefix)`. Reading it calls no server. */
 export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
   readonly #client: ClientCalls;
   readonly #prefix: BytesInput;
@@ -81,12 +81,12 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
   #waiting: { readonly revision: number; readonly reached: () => void }[] = [];
   #revision = 0;
   /** The server's last revision, not confirmed yet. */
-  #saidRevision = 0;
+  #progressRevision = 0;
   #failure: Error | undefined;
   /** The last time at which the view was current, by REAL_CLOCK. */
   #currentAt = 0;
-  /** The time of the question that is not answered yet. */
-  #askedAt: number | undefined;
+  /** The time of the progress request that has no response yet. */
+  #requestedAt: number | undefined;
   readonly #timer: NodeJS.Timeout;
   readonly #closing = new AbortController();
 
@@ -95,7 +95,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     this.#prefix = prefix;
     this.#parse = parse;
     this.#stream = client.viewStream();
-    this.#timer = setInterval(() => this.#ask(), ASK_EVERY_MS).unref();
+    this.#timer = setInterval(() => this.#requestProgress(), PROGRESS_INTERVAL_MS).unref();
   }
 
   /** @internal */
@@ -187,7 +187,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     if (this.#revision >= revision || this.#closing.signal.aborted) return;
     await new Promise<void>((reached) => {
       this.#waiting.push({ revision, reached });
-      this.#ask();
+      this.#requestProgress();
     });
   }
 
@@ -235,8 +235,8 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     for (const key of gone) this.#delete(key, revision);
     // In another history the revision may be lower.
     this.#revision = revision;
-    this.#saidRevision = 0;
-    this.#arrive(revision);
+    this.#progressRevision = 0;
+    this.#advance(revision);
   }
 
   /** Makes the view agree with the store again after its watch has ended. */
@@ -274,9 +274,9 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     onWatch();
   }
 
-  #ask(): void {
-    // The next answer may belong to an earlier question, so the time of the oldest one counts.
-    this.#askedAt ??= REAL_CLOCK.now();
+  #requestProgress(): void {
+    // The next response may belong to an earlier request, so the time of the oldest one counts.
+    this.#requestedAt ??= REAL_CLOCK.now();
     this.#stream.requestProgress();
   }
 
@@ -286,23 +286,23 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
       else this.#delete(keyOf(kv.key), kv.modRevision);
     }
     const last = events.at(-1);
-    if (last === undefined) this.#answered(revision);
-    else this.#arrive(last.kv.modRevision);
+    if (last === undefined) this.#onProgress(revision);
+    else this.#advance(last.kv.modRevision);
   }
 
   /**
-   * The server has said its revision. etcd before 3.4.25 and 3.5.8 may say that before it has sent the events up to
-   * there, but not still when it is asked again. So each answer confirms the one before.
+   * Handles a progress notification. etcd before 3.4.25 and 3.5.8 may send it before the events up to its
+   * revision, but has sent them by the next request. So each notification confirms the one before.
    */
-  #answered(revision: number): void {
-    if (this.#askedAt !== undefined) this.#currentAt = this.#askedAt;
-    this.#askedAt = undefined;
-    this.#arrive(this.#saidRevision);
-    this.#saidRevision = revision;
-    if (this.#waiting.some((waiting) => waiting.revision <= revision)) this.#ask();
+  #onProgress(revision: number): void {
+    if (this.#requestedAt !== undefined) this.#currentAt = this.#requestedAt;
+    this.#requestedAt = undefined;
+    this.#advance(this.#progressRevision);
+    this.#progressRevision = revision;
+    if (this.#waiting.some((waiting) => waiting.revision <= revision)) this.#requestProgress();
   }
 
-  #arrive(revision: number): void {
+  #advance(revision: number): void {
     this.#revision = Math.max(this.#revision, revision);
     for (const waiting of this.#waiting) if (waiting.revision <= this.#revision) waiting.reached();
     this.#waiting = this.#waiting.filter((waiting) => waiting.revision > this.#revision);
@@ -320,12 +320,12 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
       this.#entries.set(key, { name, revision, checksum, value: before?.value });
       const invalid = { key: name, value: Buffer.from(kv.value), revision, error };
       this.#invalid.set(name, invalid);
-      for (const listener of this.#listeners.invalid) callSafely(listener, invalid);
+      for (const listener of this.#listeners.invalid) callListener(listener, invalid);
       return;
     }
     this.#entries.set(key, { name, revision, checksum, value: { parsed } });
     this.#invalid.delete(name);
-    this.#tell(key, { type: 'put', key: name, value: parsed, previous: before?.value?.parsed, revision });
+    this.#emit(key, { type: 'put', key: name, value: parsed, previous: before?.value?.parsed, revision });
   }
 
   #delete(key: Key, revision: number): void {
@@ -334,12 +334,12 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
     this.#entries.delete(key);
     this.#invalid.delete(before.name);
     if (before.value === undefined) return;
-    this.#tell(key, { type: 'delete', key: before.name, value: undefined, previous: before.value.parsed, revision });
+    this.#emit(key, { type: 'delete', key: before.name, value: undefined, previous: before.value.parsed, revision });
   }
 
-  #tell(key: Key, change: Change<T>): void {
+  #emit(key: Key, change: Change<T>): void {
     for (const feed of this.#feeds) feed.add(key, change);
-    for (const listener of this.#listeners.change) callSafely(listener, change);
+    for (const listener of this.#listeners.change) callListener(listener, change);
   }
 
   static {
@@ -351,8 +351,8 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
   }
 }
 
-/** An error of a listener becomes an uncaught error of the process. The view goes on. */
-function callSafely<Event>(listener: (event: Event) => void, event: Event): void {
+/** An error of a listener becomes an uncaught error of the process. The view continues. */
+function callListener<Event>(listener: (event: Event) => void, event: Event): void {
   try {
     listener(event);
   } catch (error) {

@@ -3,11 +3,11 @@
  *
  *     watch() -> create_request ->  ...  <- created (in the order of the requests)  <- events, by watch_id
  *
- * The server confirms watches in the order of the requests. So an answer belongs to the oldest request without one, and
+ * The server confirms watches in the order of the requests. So a response belongs to the oldest request without one, and
  * many watches can be created at once. After the loss of a stream, the watches are created again on the next endpoint,
  * each from its next revision, unless the store has another history by then (history.ts).
  *
- * The stream also joins the fragments of large answers, and pauses while the buffer of a watch is full.
+ * The stream also joins the fragments of large responses, and pauses while the buffer of a watch is full.
  */
 
 import { type Bytes, present, Status } from '../../base/index.ts';
@@ -33,7 +33,7 @@ export interface WatchOptions extends Extent {
   readonly prevKv?: boolean | undefined;
   /** Events to leave out. */
   readonly filters?: readonly WatchFilter[] | undefined;
-  /** Let the server send large answers in pieces. The client joins them. */
+  /** Let the server send large responses in fragments. The client joins them. */
   readonly fragment?: boolean | undefined;
   /** Let the server send a batch without events from time to time, with its revision. */
   readonly progressNotify?: boolean | undefined;
@@ -56,9 +56,9 @@ const WATCH: Names<WatchOptions> = {
 
 const METHOD = '/etcdserverpb.Watch/Watch';
 const BUFFER_BYTES_MAX_DEFAULT = 1024 * 1024;
-/** Requests without an answer. Further watches wait: grpc-js takes longer for each message, the more there are. */
+/** Requests without a response. Further watches wait: grpc-js takes longer for each message, the more there are. */
 const CREATING_MAX = 256;
-/** The watch_id of an answer to all watches of the stream, or to a request that was rejected. */
+/** The watch_id of a response to all watches of the stream, or to a request that was rejected. */
 const EVERY_WATCH = -1;
 
 /** Statuses after which another attempt would fail, too. */
@@ -74,13 +74,13 @@ interface Connected {
   readonly raw: RawStream;
   readonly byId: Map<number, Watch>;
   readonly ids: Map<Watch, number>;
-  /** The revision in the last answer to a progress request. */
-  saidRevision: number;
+  /** The revision in the last response to a progress request. */
+  progressRevision: number;
   /** Watches that were requested and are not confirmed yet, the oldest first. */
   readonly creating: Watch[];
   /** Watches that are to be requested. */
   readonly waiting: Set<Watch>;
-  /** The events of answers that are not complete yet, by watch_id. */
+  /** The events of responses that are not complete yet, by watch_id. */
   readonly fragments: Map<number, { readonly events: WatchEvent[]; bytes: number }>;
 }
 
@@ -165,7 +165,7 @@ export class WatchStream implements WatchHost {
   }
 
   /**
-   * Asks the server for its revision. Each watch gets it in a batch without events, after all events up to it.
+   * Requests a progress notification. Each watch gets the server's revision in a batch without events, after all events up to it.
    */
   requestProgress(): void {
     this.#send({ request_union: 'progress_request', progress_request: {} });
@@ -182,7 +182,7 @@ export class WatchStream implements WatchHost {
     this.#onClose();
   }
 
-  /** For the watches of the stream: the buffer of one is full, or has room again. */
+  /** For the watches of the stream: the buffer of one is full, or has free space again. */
   setFull(watch: Watch, full: boolean): void {
     const wasHeld = this.#full.size > 0;
     if (full) this.#full.add(watch);
@@ -232,7 +232,7 @@ export class WatchStream implements WatchHost {
       ),
       byId: new Map(),
       ids: new Map(),
-      saidRevision: 0,
+      progressRevision: 0,
       creating: [],
       waiting: new Set(),
       fragments: new Map(),
@@ -341,18 +341,18 @@ export class WatchStream implements WatchHost {
       this.#cancelOnServer(id);
       this.#fail(watch, response);
     } else if (id === EVERY_WATCH) {
-      // etcd before 3.4.25 and 3.5.8 may send this before the events up to it. Then it holds with the next such answer.
-      const { saidRevision } = connected;
-      connected.saidRevision = revision;
+      // etcd before 3.4.25 and 3.5.8 may send this before the events up to it. Then it holds with the next such response.
+      const { progressRevision } = connected;
+      connected.progressRevision = revision;
       for (const watch of connected.byId.values())
-        watch.deliver({ revision, events: [] }, message.length, saidRevision);
+        watch.deliver({ revision, events: [] }, message.length, progressRevision);
     } else {
       this.#events(connected, id, revision, response, message.length);
     }
   }
 
   #created(connected: Connected, id: number, revision: number, response: etcdserverpb.WatchResponse): void {
-    const watch = present(connected.creating.shift(), 'the creation that the server answers');
+    const watch = present(connected.creating.shift(), 'the create request that the server responds to');
     for (const next of connected.waiting) {
       connected.waiting.delete(next);
       this.#create(connected, next);

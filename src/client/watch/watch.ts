@@ -8,18 +8,18 @@
  * Events that are not read yet wait in a buffer of limited size. When it is full, the watch pauses its stream, and with
  * it all other watches of the stream.
  *
- * `nextRevision` is where the watch goes on after its stream was lost. It follows the events, and the batches without
- * events. It does not follow the header of an answer with events, because that has the server's newest revision, and
+ * `nextRevision` is where the watch resumes after its stream was lost. It follows the events, and the batches without
+ * events. It does not follow the header of a response with events, because that has the server's newest revision, and
  * earlier events may still be to come.
  */
 
 import type { Keyspace, WireRange } from '../kv/keyspace.ts';
 import type { WatchEvent } from '../message.ts';
-import { leavable } from './cancellable-iterator.ts';
+import { cancellable } from './cancellable-iterator.ts';
 
-/** An answer to a watch. */
+/** A response to a watch. */
 export interface WatchBatch {
-  /** The revision of the store when it sent the answer. */
+  /** The revision of the store when it sent the response. */
   readonly revision: number;
   /** The events of one or several whole revisions, in order. Empty: all events up to `revision` have been delivered. */
   readonly events: readonly WatchEvent[];
@@ -41,7 +41,7 @@ export interface WatchPlan {
 
 /** The stream, as its watches see it. */
 export interface WatchHost {
-  /** The buffer of a watch is full, or has room again. */
+  /** The buffer of a watch is full, or has free space again. */
   setFull(watch: Watch, full: boolean): void;
   /** The reader has left the watch. */
   cancel(watch: Watch): void;
@@ -66,7 +66,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
   readonly #host: WatchHost;
   readonly #bufferBytesMax: number;
   #confirm: (revision: number) => void = () => {};
-  #refuse: (error: Error) => void = () => {};
+  #rejectCreated: (error: Error) => void = () => {};
   #nextRevision: number;
   #buffer: Buffered[] = [];
   #bufferBytes = 0;
@@ -83,14 +83,14 @@ export class Watch implements AsyncIterable<WatchEvent> {
     this.#bufferBytesMax = bufferBytesMax;
     this.created = new Promise((resolve, reject) => {
       this.#confirm = resolve;
-      this.#refuse = reject;
+      this.#rejectCreated = reject;
     });
     // A caller that does not wait for this gets the error by reading.
     this.created.catch(() => {});
   }
 
   /**
-   * The revision to go on from: all events before it have been received. 0 until the server has confirmed the watch.
+   * The revision to resume from: all events before it have been received. 0 until the server has confirmed the watch.
    */
   get nextRevision(): number {
     return this.#nextRevision;
@@ -117,15 +117,15 @@ export class Watch implements AsyncIterable<WatchEvent> {
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<WatchEvent, void, undefined> {
-    return leavable(this.#events(), () => this.cancel());
+    return cancellable(this.#events(), () => this.cancel());
   }
 
   /**
-   * Iterates over the answers, for one reader. Ends after `cancel`. If the watch fails, it throws a CompactedError, a
+   * Iterates over the responses, for one reader. Ends after `cancel`. If the watch fails, it throws a CompactedError, a
    * WatchCanceledError, a ClientError or the reason of `signal`. Leaving the loop cancels the watch.
    */
   batches(): AsyncGenerator<WatchBatch, void, undefined> {
-    return leavable(this.#batches(), () => this.cancel());
+    return cancellable(this.#batches(), () => this.cancel());
   }
 
   /** For the stream: the server has confirmed the watch. */
@@ -136,7 +136,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
   }
 
   /**
-   * For the stream: a complete answer, which took `bytes` on the wire. All events up to the revision `through` have
+   * For the stream: a complete response, which took `bytes` on the wire. All events up to the revision `through` have
    * been delivered with it.
    */
   deliver(
@@ -165,7 +165,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
     if (this.#ended !== undefined) return;
     this.#ended = { error };
     this.#finished();
-    this.#refuse(error ?? new Error('the watch was cancelled before it was created'));
+    this.#rejectCreated(error ?? new Error('the watch was cancelled before it was created'));
     if (this.#full) this.#host.setFull(this, false);
     this.#awaken();
   }

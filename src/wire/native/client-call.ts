@@ -15,7 +15,7 @@ import { MessageReader } from './message-reader.ts';
 import { PREFIX_BYTES, SendQueue } from './send-queue.ts';
 import type { Sender, Transmitter } from './transmitter.ts';
 
-/** What the caller hears. */
+/** The events of a call. */
 export interface CallListener {
   message(bytes: Bytes): void;
   /** A write may follow one that returned false. */
@@ -76,7 +76,7 @@ export class ClientCall implements Sender {
     return !this.#isBackpressured;
   }
 
-  /** Sends a message at once as far as the server accepts it, and not at the end of the turn. */
+  /** Sends a message at once as far as the server accepts it, and not at the end of the event-loop iteration. */
   writeNow(message: Message): void {
     this.#host.transmitter.expectFlush();
     this.write(message);
@@ -90,7 +90,7 @@ export class ClientCall implements Sender {
     this.#host.transmitter.ready(this);
   }
 
-  /** Ends the call now. The listener hears nothing more. */
+  /** Ends the call now. The listener is not called again. */
   cancel(): void {
     this.#leave(ErrorCode.cancel);
   }
@@ -191,7 +191,7 @@ export class ClientCall implements Sender {
     this.#receivedBytes = 0;
   }
 
-  /** Updates the count of waiting bytes, and lets the caller go on when half of them are sent. */
+  /** Updates the count of waiting bytes, and lets the caller continue when half of them are sent. */
   #recount(): void {
     const { cost } = this.#queue;
     this.#host.transmitter.queued(cost - this.#queueCost);

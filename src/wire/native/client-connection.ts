@@ -5,7 +5,7 @@
  *     client    preface, SETTINGS | HEADERS, DATA ...                   PING after a long silence
  *     server    SETTINGS          | HEADERS, DATA ..., HEADERS: status
  *
- * A server that breaks the protocol gets GOAWAY, and every call hears how it ended. Members send short answers, so
+ * A server that breaks the protocol gets GOAWAY, and every call ends with the reason. Members send short responses, so
  * header blocks that do not fit into one frame are not read.
  */
 
@@ -43,7 +43,7 @@ export interface ClientConnectionOptions {
   readonly clock: Clock;
   readonly responseBytesMax: number;
   /**
-   * After this silence the server gets a PING, or the connection is closed if no call is open; and how long the answer
+   * After this silence the server gets a PING, or the connection is closed if no call is open; and how long the response
    * may take.
    */
   readonly keepaliveIntervalMs: number;
@@ -69,7 +69,7 @@ const PING_PAYLOAD: Buffer = Buffer.from('hereyet?');
 export class ClientConnection implements FrameSink, CallHost {
   readonly transmitter: Transmitter;
   readonly responseBytesMax: number;
-  /** A client's connection never pauses its parser, because answers take little time. */
+  /** A client's connection never pauses its parser, because responses take little time. */
   readonly isHeld = false;
   readonly #options: ClientConnectionOptions;
   readonly #parser = new FrameParser(this, 'server');
@@ -99,7 +99,7 @@ export class ClientConnection implements FrameSink, CallHost {
     this.#keepalive = new Keepalive(clock, {
       intervalMs: options.keepaliveIntervalMs,
       timeoutMs: options.keepaliveTimeoutMs,
-      ping: () => this.#ask(),
+      ping: () => this.#onSilence(),
       cut: () => this.#fail('the server gives no sign of life'),
     });
     this.transmitter.output.add(PREFACE, 0, PREFACE.length);
@@ -143,19 +143,19 @@ export class ClientConnection implements FrameSink, CallHost {
   }
 
   /**
-   * Sends one request and returns its answer. Rejects with an Error that has the text of the status, or if the answer
+   * Sends one request and returns its response. Rejects with an Error that has the text of the status, or if the response
    * takes too long.
    */
   ask(path: string, request: Message, timeoutMs: number): Promise<Bytes> {
     return new Promise((resolve, reject) => {
-      let answer: Bytes | undefined;
+      let response: Bytes | undefined;
       const call = this.call(path, {
         message: (bytes) => {
-          answer = bytes;
+          response = bytes;
         },
         ended: ({ code, message }) => {
           timer.cancel();
-          if (code === Status.ok && answer !== undefined) resolve(answer);
+          if (code === Status.ok && response !== undefined) resolve(response);
           else reject(new Error(message === '' ? 'no answer' : message));
         },
       });
@@ -293,7 +293,7 @@ export class ClientConnection implements FrameSink, CallHost {
   }
 
   /** The server has been silent for too long. */
-  #ask(): void {
+  #onSilence(): void {
     if (this.#calls.size === 0) this.close();
     else this.transmitter.control(FrameType.ping, 0, 0, PING_PAYLOAD);
   }
