@@ -10,7 +10,7 @@ import { connect } from '../../src/client/index.ts';
 import { type RunningServer, startServer } from '../../src/embedded/index.ts';
 import { asLearner, GrpcProxy, withoutLeader } from '../support/grpc-proxy.ts';
 import { authority } from '../support/tls-world.ts';
-import { respond, FakeEndpoint } from './fake-endpoint.ts';
+import { FakeEndpoint, respond } from './fake-endpoint.ts';
 
 let server: RunningServer;
 let address: string;

@@ -4,7 +4,7 @@ import { createServer, type Socket } from 'node:net';
 import { afterAll, expect, test } from 'vitest';
 import { Status } from '../../src/base/index.ts';
 import { type Client, connect } from '../../src/client/index.ts';
-import { respond, FakeEndpoint, hang, type Reaction, reject } from './fake-endpoint.ts';
+import { FakeEndpoint, hang, type Reaction, reject, respond } from './fake-endpoint.ts';
 
 const REFUSED_STREAM = 7;
 

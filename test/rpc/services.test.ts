@@ -505,6 +505,14 @@ test('a learner serves serializable ranges and its status, and nothing else', as
 const { HealthCheckRequest, HealthCheckResponse } = grpc.health.v1;
 const HEALTH = [HealthCheckRequest, HealthCheckResponse] as const;
 
+test('Check fails without a leader only if the caller requires one', async () => {
+  const it = setup();
+  const check = '/grpc.health.v1.Health/Check';
+  it.member.now = { ...it.member.now, leader: 0n };
+  expect(await send(it, check, HEALTH, {})).toEqual({ status: 'SERVING' });
+  await expect(send(it, check, HEALTH, {}, call({ hasleader: 'true' }))).rejects.toThrow(rejected('noLeader'));
+});
+
 test('Check knows the server as a whole and nothing else', async () => {
   const it = setup();
   const check = '/grpc.health.v1.Health/Check';

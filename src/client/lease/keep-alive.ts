@@ -5,9 +5,9 @@
  *                                <- { 7, 0 s }      lost
  *                     (nothing for a TTL)           lost
  *
- * There is at most one outstanding keepalive for a lease, because more of them would not help a server that is late. But
- * if nothing at all comes on a stream for a third of a TTL, the client opens another one, at another member if there is
- * one. A member that was left for that reason gets twice as long the next time, until it responds in time.
+ * There is at most one outstanding keepalive for a lease, because more of them would not help a server that is late.
+ * But if nothing at all comes on a stream for a third of a TTL, the client opens another one, at another member if
+ * there is one. A member that was left for that reason gets twice as long the next time, until it responds in time.
  *
  * A process that was paused, or busy, has received nothing meanwhile. The member is not to blame for that. So the
  * client checks at the end of an event-loop iteration, when it has received what was waiting. And it measures silence

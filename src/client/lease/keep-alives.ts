@@ -1,6 +1,7 @@
 /**
  * The leases that a client keeps alive, on several streams. grpc-js sends one message per stream in each
- * event-loop iteration. In a busy process these are long, so a single stream could not renew thousands of leases in time.
+ * event-loop iteration. In a busy process these are long, so a single stream could not renew thousands of leases in
+ * time.
  *
  *     1 2 3 ... 32      one stream
  *     ... 1024          a stream for each 32
@@ -38,7 +39,8 @@ export class KeepAlives {
     const own = streams.find((stream) => stream.keeps(id));
     if (own !== undefined) return own;
     const emptiest = streams.toSorted((a, b) => a.size - b.size)[0];
-    if (emptiest !== undefined && (emptiest.size < LEASES_PER_STREAM || streams.length === STREAMS_MAX)) return emptiest;
+    if (emptiest !== undefined && (emptiest.size < LEASES_PER_STREAM || streams.length === STREAMS_MAX))
+      return emptiest;
     const added = new KeepAliveStream(this.#transport, this.#clock);
     streams.push(added);
     return added;

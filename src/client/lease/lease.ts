@@ -7,7 +7,8 @@
  *     alive.signal.addEventListener('abort', () => console.log(alive.signal.reason));
  *
  * The client counts a lease as lost when the server says so, or when the TTL has passed without a response. It counts
- * the TTL from the moment at which it sent the last keepalive that got a response, so it is never later than the server.
+ * the TTL from the moment at which it sent the last keepalive that got a response, so it is never later than the
+ * server.
  */
 
 import { etcdserverpb } from '../../gen/etcd.js';

@@ -9,13 +9,13 @@
  *     key ........ lost (paused for 30 s) .. key ............ close()
  */
 
-import { sleep } from '../transport/deadline.ts';
 import { Status } from '../../base/index.ts';
 import type { ClientCalls } from '../calls.ts';
 import { ClientError } from '../error.ts';
 import type { BytesInput } from '../kv/key-input.ts';
 import { printAs } from '../printing.ts';
 import { backoffMs } from '../transport/backoff.ts';
+import { sleep } from '../transport/deadline.ts';
 import { Session, type SessionOptions } from './session.ts';
 
 /** A key that is kept in the store until `close`. Made by `client.register()`. */

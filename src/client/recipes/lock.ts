@@ -20,7 +20,7 @@ import { checkNames, type Names } from '../options.ts';
 import { printAs } from '../printing.ts';
 import { Deadline, WAIT, type WaitOptions } from '../transport/deadline.ts';
 import type { Fence } from './fence.ts';
-import { enqueue, guardKey, type QueueEntry, untilChanged, findPredecessor } from './wait-queue.ts';
+import { enqueue, findPredecessor, guardKey, type QueueEntry, untilChanged } from './wait-queue.ts';
 
 /** Options of locks and of `Election.campaign`. */
 export interface LockOptions extends WaitOptions {
@@ -124,10 +124,14 @@ export interface Ownership {
 }
 
 /**
- * Waits until the caller is the first in the queue. If its lease is lost meanwhile, because no server could be reached for example,
- * it goes to the end of the queue with another one. If it rejects, the caller has left the queue.
+ * Waits until the caller is the first in the queue. If its lease is lost meanwhile, because no server could be reached
+ * for example, it goes to the end of the queue with another one. If it rejects, the caller has left the queue.
  */
-export async function acquireOwnership(client: ClientCalls, queue: QueueOptions, options: LockOptions): Promise<Ownership> {
+export async function acquireOwnership(
+  client: ClientCalls,
+  queue: QueueOptions,
+  options: LockOptions,
+): Promise<Ownership> {
   checkNames('a lock', options, LOCK);
   const deadline = new Deadline(`'${queue.name}' was not free`, options);
   try {

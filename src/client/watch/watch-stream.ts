@@ -3,9 +3,9 @@
  *
  *     watch() -> create_request ->  ...  <- created (in the order of the requests)  <- events, by watch_id
  *
- * The server confirms watches in the order of the requests. So a response belongs to the oldest request without one, and
- * many watches can be created at once. After the loss of a stream, the watches are created again on the next endpoint,
- * each from its next revision, unless the store has another history by then (history.ts).
+ * The server confirms watches in the order of the requests. So a response belongs to the oldest request without one,
+ * and many watches can be created at once. After the loss of a stream, the watches are created again on the next
+ * endpoint, each from its next revision, unless the store has another history by then (history.ts).
  *
  * The stream also joins the fragments of large responses, and pauses while the buffer of a watch is full.
  */
@@ -165,7 +165,8 @@ export class WatchStream implements WatchHost {
   }
 
   /**
-   * Requests a progress notification. Each watch gets the server's revision in a batch without events, after all events up to it.
+   * Requests a progress notification. Each watch gets the server's revision in a batch without events, after all events
+   * up to it.
    */
   requestProgress(): void {
     this.#send({ request_union: 'progress_request', progress_request: {} });
@@ -341,7 +342,8 @@ export class WatchStream implements WatchHost {
       this.#cancelOnServer(id);
       this.#fail(watch, response);
     } else if (id === EVERY_WATCH) {
-      // etcd before 3.4.25 and 3.5.8 may send this before the events up to it. Then it holds with the next such response.
+      // etcd before 3.4.25 and 3.5.8 may send this before the events up to it. Then it holds with the next such
+      // response.
       const { progressRevision } = connected;
       connected.progressRevision = revision;
       for (const watch of connected.byId.values())

@@ -43,8 +43,8 @@ export interface ClientConnectionOptions {
   readonly clock: Clock;
   readonly responseBytesMax: number;
   /**
-   * After this silence the server gets a PING, or the connection is closed if no call is open; and how long the response
-   * may take.
+   * After this silence the server gets a PING, or the connection is closed if no call is open; and how long the
+   * response may take.
    */
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
@@ -143,8 +143,8 @@ export class ClientConnection implements FrameSink, CallHost {
   }
 
   /**
-   * Sends one request and returns its response. Rejects with an Error that has the text of the status, or if the response
-   * takes too long.
+   * Sends one request and returns its response. Rejects with an Error that has the text of the status, or if the
+   * response takes too long.
    */
   ask(path: string, request: Message, timeoutMs: number): Promise<Bytes> {
     return new Promise((resolve, reject) => {
