@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { connect } from '../../src/client/index.ts';
 import { type Check, check } from '../checker/index.ts';
 import { LocalCluster } from '../local/index.ts';
-import { type Planned, planFaults, torment } from '../nemesis/index.ts';
+import { type Planned, planFaults, torment, untilAllVote, withRejoins } from '../nemesis/index.ts';
 import { Findings } from '../report/index.ts';
 import { Workload } from '../workload/index.ts';
 import { settleAndCheck } from './checks.ts';
@@ -35,6 +35,7 @@ const PANIC = /\(exit code 2\)/;
 
 /** Snapshots are taken often and few entries are kept before them, so that a member that was away needs a snapshot. */
 const FLAGS = ['--snapshot-count=1000'];
+const REPAIR_FLAGS = ['--auto-rejoin', '--auto-promote-learners', '--auto-recover-space'];
 /**
  * Variables, because older servers ignore an unknown variable but not an unknown flag. The stores of the members are
  * compared all the time: a difference stops all writes.
@@ -60,7 +61,7 @@ export class Chaos {
     let isGood = false;
     const cluster = await LocalCluster.start({
       command: this.#options.server,
-      flags: FLAGS,
+      flags: this.#options.repair ? [...FLAGS, ...REPAIR_FLAGS] : FLAGS,
       env: ENVIRONMENT,
       directory,
       size: this.#options.size,
@@ -109,8 +110,9 @@ export class Chaos {
     const { revision: first } = await client.get('\0');
     const members = cluster.members.map(({ name }, i) => ({ name, endpoint: cluster.endpoints[i] ?? '' }));
     const servers = [...members, ...replicas.places];
-    const { seed, rate, minutes, size, progress, failpoints } = this.#options;
-    const schedule = planFaults(seed, size, minutes * 60_000, failpoints);
+    const { seed, rate, minutes, size, progress, failpoints, repair } = this.#options;
+    const planned = planFaults(seed, size, minutes * 60_000, failpoints);
+    const schedule = repair ? withRejoins(planned, seed) : planned;
     const workload = new Workload({ members: servers, tls: cluster.tls, seed, rate, progress, revision: first });
     this.#startedAt = performance.now();
     const observer = new Observer(cluster, (text) => this.#note(text));
@@ -120,6 +122,7 @@ export class Chaos {
     try {
       await this.#torment(cluster, schedule, signal);
       await cluster.untilReady(READY_WITHIN_MS);
+      if (repair) await untilAllVote(cluster);
       await replicas.rest();
       await workload.stop();
       const seconds = (performance.now() - this.#startedAt) / 1000;

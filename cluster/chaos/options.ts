@@ -16,6 +16,8 @@ export interface ChaosOptions {
   readonly secure: boolean;
   /** Whether the run uses the members' failpoints, too. */
   readonly failpoints: boolean;
+  /** Whether members lose disks and rejoin by themselves. */
+  readonly repair: boolean;
   /** Operations a second. */
   readonly rate: number;
   readonly size: number;
@@ -45,6 +47,7 @@ export const USAGE = `npm run chaos -- [flags]
   --without-progress  watchers send no progress requests (etcd before 3.4.25 answers them too early)
   --tls             mutual TLS on both ports of every member
   --failpoints      also crash and delay members at their failpoints (the server needs gofail's)
+  --repair          members run with --auto-rejoin and lose disks; no operator changes the membership
   --report FILE     the report's file, in addition to standard output (chaos.md)
 `;
 
@@ -64,6 +67,7 @@ export function parseOptions(args: readonly string[]): ChaosOptions | undefined 
       'without-progress': { type: 'boolean', default: false },
       tls: { type: 'boolean', default: false },
       failpoints: { type: 'boolean', default: false },
+      repair: { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h' },
     },
   });
@@ -81,8 +85,9 @@ export function parseOptions(args: readonly string[]): ChaosOptions | undefined 
     progress: !values['without-progress'],
     secure: values.tls,
     failpoints: values.failpoints,
+    repair: values.repair,
     rate,
-    size: wholeNumber('--members', values.members, 1, 6),
+    size: wholeNumber('--members', values.members, values.repair ? 3 : 1, 6),
     replicas: wholeNumber('--replicas', values.replicas, 0, 6),
     firstPort: wholeNumber('--port', values.port, 1, 65_000),
     reportFile: resolve(values.report),

@@ -1,4 +1,5 @@
 /** Faults, their schedule, and how they are carried out. */
 
 export { inject, restore, torment, type Victims } from './nemesis.ts';
-export { type Fault, type Planned, planFaults, type Target } from './schedule.ts';
+export { untilAllVote } from './rejoin.ts';
+export { type Fault, type Planned, planFaults, withRejoins, type Target } from './schedule.ts';

@@ -24,16 +24,25 @@ const WITHOUT_MAJORITY_MS = 3_000;
 
 /** Resolves to what happened, in words. Rejects if the emptied member keeps running, or cannot be replaced. */
 export async function loseDisk(cluster: Cluster, name: string, state: 'new' | 'existing'): Promise<string> {
+  await emptyWhileOthersLag(cluster, name, () => cluster.startEmptied(name, state));
+  await cluster.untilTurnedAway(name);
+  const replacement = await replace(cluster, name);
+  return `its disk lost, is turned away (${state}), and replaced by ${replacement}`;
+}
+
+/** The first two rows above, and the start of the members that are still down. */
+export async function emptyWhileOthersLag(
+  cluster: Pick<Cluster, 'members' | 'look' | 'kill' | 'start'>,
+  name: string,
+  startEmptied: () => Promise<void>,
+): Promise<void> {
   const others = cluster.members.map((member) => member.name).filter((other) => other !== name);
   const { leader } = await cluster.look();
   const lagging = others.filter((other) => other !== leader).slice(0, Math.floor(others.length / 2));
   await Promise.all(lagging.map((other) => cluster.kill(other)));
   await sleep(BEHIND_MS);
   await Promise.all(cluster.members.map((member) => cluster.kill(member.name)));
-  await Promise.all([...lagging.map((other) => cluster.start(other)), cluster.startEmptied(name, state)]);
+  await Promise.all([...lagging.map((other) => cluster.start(other)), startEmptied()]);
   await sleep(WITHOUT_MAJORITY_MS);
   for (const other of others) if (!lagging.includes(other)) await cluster.start(other);
-  await cluster.untilTurnedAway(name);
-  const replacement = await replace(cluster, name);
-  return `its disk lost, is turned away (${state}), and replaced by ${replacement}`;
 }

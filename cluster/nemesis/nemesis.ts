@@ -5,6 +5,7 @@ import type { LocalCluster } from '../local/index.ts';
 import type { LinkState } from '../proxy/index.ts';
 import { loseDisk } from './lost-disk.ts';
 import { join, leave } from './membership.ts';
+import { loseDiskAndRejoin } from './rejoin.ts';
 import type { Fault, Planned, Target } from './schedule.ts';
 
 /** What the nemesis needs of a cluster. */
@@ -121,6 +122,8 @@ export async function inject(cluster: Victims, fault: Fault): Promise<string> {
       const name = await resolveTarget(cluster, fault.target);
       return `${named(name, fault.target)}, ${await loseDisk(cluster, name, fault.state)}`;
     }
+    case 'rejoin':
+      return await loseDiskAndRejoin(cluster, fault.member, fault.loss);
     case 'join':
       return await join(cluster);
     case 'kill all':

@@ -8,6 +8,7 @@
  */
 
 import { below, FAILPOINTS, type FailpointName, fraction, type Prng, pick, SeededPrng } from '../../src/base/index.ts';
+import { LOSSES, type Loss } from './rejoin.ts';
 
 /** A member by its number, from 0, or the leader at the time when the fault begins. */
 export type Target = 'leader' | number;
@@ -19,8 +20,12 @@ export type Fault =
   | { readonly kind: 'failpoint'; readonly target: Target; readonly name: FailpointName; readonly terms: string }
   /** A member loses its disk while others lag, starts with this cluster state, and is replaced (lost-disk.ts). */
   | { readonly kind: 'empty disk'; readonly target: Target; readonly state: 'new' | 'existing' }
+  /** A member loses its disk, and replaces itself (rejoin.ts). */
+  | { readonly kind: 'rejoin'; readonly member: number; readonly loss: Loss }
   /** `join`: a learner joins, becomes a voter, and is removed. */
   | { readonly kind: 'reset' | 'kill all' | 'join' };
+
+type DrawnKind = Exclude<Fault['kind'], 'rejoin'>;
 
 export interface Planned {
   readonly fault: Fault;
@@ -40,8 +45,11 @@ const FAULT_MS_LONG_MAX = 16_000;
 /** Usually enough time to replace a member that has lost its disk. */
 const EMPTY_DISK_MS_MIN = 12_000;
 
+/** With more lost disks in one run, members would back off for minutes. */
+const REJOINS_MAX = 8;
+
 /** The weight with which each kind is drawn. */
-const WEIGHTS: readonly (readonly [Fault['kind'], number])[] = [
+const WEIGHTS: readonly (readonly [DrawnKind, number])[] = [
   ['kill', 5],
   ['pause', 4],
   ['isolate', 4],
@@ -78,6 +86,22 @@ export function planFaults(seed: number, members: number, durationMs: number, fa
   }
 }
 
+/**
+ * The schedule for a cluster that repairs itself. Every other fault becomes a lost disk, of each kind and member in
+ * turn, up to REJOINS_MAX. Faults that need an operator become a restart of all members.
+ */
+export function withRejoins(schedule: readonly Planned[], seed: number): readonly Planned[] {
+  return schedule.map((planned, at): Planned => {
+    const turn = seed + at / 2;
+    const loss = LOSSES[turn % LOSSES.length];
+    if (at % 2 === 0 && at / 2 < REJOINS_MAX && loss !== undefined) {
+      return { ...planned, fault: { kind: 'rejoin', member: turn, loss } };
+    }
+    const needsOperator = planned.fault.kind === 'join' || planned.fault.kind === 'empty disk';
+    return needsOperator ? { ...planned, fault: { kind: 'kill all' } } : planned;
+  });
+}
+
 function drawFault(prng: Prng, members: number, weights: typeof WEIGHTS): Fault {
   const kind = drawKind(prng, weights);
   switch (kind) {
@@ -112,7 +136,7 @@ function drawFault(prng: Prng, members: number, weights: typeof WEIGHTS): Fault 
   }
 }
 
-function drawKind(prng: Prng, weights: typeof WEIGHTS): Fault['kind'] {
+function drawKind(prng: Prng, weights: typeof WEIGHTS): DrawnKind {
   let at = below(
     prng,
     weights.reduce((sum, [, weight]) => sum + weight, 0),
