@@ -2,4 +2,4 @@
 
 export { inject, restore, torment, type Victims } from './nemesis.ts';
 export { untilAllVote } from './rejoin.ts';
-export { type Fault, type Planned, planFaults, withRejoins, type Target } from './schedule.ts';
+export { type Fault, type Planned, planFaults, type Target, withRejoins } from './schedule.ts';

@@ -41,12 +41,15 @@ function manifestsIn(text: string): Readonly<Record<string, Manifest>> {
 const containerOf = (manifest: Manifest | undefined): Container =>
   present(manifest?.spec.template?.spec.containers[0], 'a container');
 
-const environmentOf = ({ env }: Container, pod: string): Record<string, string> =>
-  Object.fromEntries(env.map(({ name, value = pod }) => [name, value.replaceAll('$(ETCD_NAME)', pod)]));
+const environmentOf = ({ env }: Container, pod: string): Record<string, string> => ({
+  // From the image.
+  ETCD_DATA_DIR: '/var/lib/watchraft',
+  ...Object.fromEntries(env.map(({ name, value = pod }) => [name, value.replaceAll('$(ETCD_NAME)', pod)])),
+});
 
 function configOf(flags: readonly string[], environment: Record<string, string>): ServerConfig {
   const runtime = { node: '', platform: '', architecture: '', version: '', commit: undefined };
-  const parsed = parse(flags, { ETCD_DATA_DIR: '/var/lib/watchraft', ...environment }, () => '', runtime);
+  const parsed = parse(flags, environment, () => '', runtime);
   if (parsed.kind === 'exit') throw new Error(parsed.stderr);
   expect(parsed.notes.filter(({ level }) => level !== 'info')).toEqual([]);
   return parsed.config;
