@@ -36,6 +36,7 @@ export class Authenticator {
   token(): Promise<string> {
     return new Promise((resolve, reject) => {
       this.#cache.get(
+        // oxlint-disable-next-line promise/no-callback-in-promise -- the pure core takes callbacks
         (password, done) => void this.#login(password).then(done, done),
         (result) => (typeof result === 'string' ? resolve(result) : reject(result)),
       );

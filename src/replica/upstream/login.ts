@@ -34,6 +34,7 @@ export class Login {
   token(connection: Connection): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       this.#cache.get(
+        // oxlint-disable-next-line promise/no-callback-in-promise -- the pure core takes callbacks
         (password, done) => void this.#authenticate(connection, password).then(done, done),
         (result) => (typeof result === 'string' ? resolve(result === NO_TOKEN ? undefined : result) : reject(result)),
       );
