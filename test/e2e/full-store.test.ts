@@ -8,6 +8,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { commandOf } from '../../cluster/process/index.ts';
 import { Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { memoryLimitsOf } from '../../src/server/memory-limits.ts';
@@ -20,10 +21,16 @@ const DEFAULTS = { memoryQuotaBytes: 0, responseQuotaBytes: 0, cacheBytes: 0, re
 const LIMITS =
   MEMORY_MIB > 0
     ? memoryLimitsOf(DEFAULTS, MEMORY_MIB * MIB)
-    : { bytesMax: 6_000_000, responseBytesMax: 2_000_000, cacheBytes: 4 * MIB };
+    : { bytesMax: 4_000_000, responseBytesMax: 1_000_000, cacheBytes: 4 * MIB };
 const { bytesMax: QUOTA_BYTES, responseBytesMax: RESPONSE_BYTES } = LIMITS;
-/** Node takes half of a container for its heap. Into 48 MiB an object for each key would not fit. */
-const HEAP_MIB = MEMORY_MIB / 2 || 48;
+/**
+ * In a container: the heap that Node chooses, and the options of the image. Otherwise a heap into which an object for
+ * each key would not fit.
+ */
+const NODE_OPTIONS =
+  MEMORY_MIB > 0
+    ? [`--max-old-space-size=${MEMORY_MIB / 2}`, '--max-semi-space-size=16', '--heap-growing-percent=300']
+    : ['--max-old-space-size=40', '--max-semi-space-size=2'];
 /** A page of so many keys takes more than half of the budget. */
 const PAGE_KEYS = Math.floor(RESPONSE_BYTES / 100);
 const LEASE = 7;
@@ -205,7 +212,7 @@ test.each([1, 3])(
         `--quota-response-bytes=${RESPONSE_BYTES}`,
         `--backend-cache-bytes=${LIMITS.cacheBytes}`,
       ],
-      env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` },
+      command: [process.execPath, '--v8-pool-size=0', ...NODE_OPTIONS, ...commandOf(undefined).slice(1)],
     });
     const all = cluster.endpoints.map((endpoint) => new Member(endpoint));
     const [first, last] = [all[0] as Member, all.at(-1) as Member];
