@@ -73,7 +73,9 @@ export class ListWriter {
   /** Frees all that has not been taken. From here on it only counts bytes. */
   discard(): void {
     this.#closeBuffer();
-    returnChunks(this.#chunks.slice(this.#chunksTaken).map(({ chunk }) => chunk));
+    // The receiver may still have an earlier piece of the first chunk. That one is left to the garbage collector.
+    const unused = this.#chunks.slice(this.#taken > 0 ? this.#chunksTaken + 1 : 0);
+    returnChunks(unused.map(({ chunk }) => chunk));
     this.#chunks = [];
     this.#pieces = [];
     this.#isCounting = true;

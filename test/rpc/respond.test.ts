@@ -141,7 +141,7 @@ test('a client that does not read loses its response when others wait, or after 
   expect(server.budget.usedBytes).toBe(900_000);
   const waiting = server.request(50, 'read');
   await settle();
-  server.clock.advance(5000);
+  server.clock.advance(10_000);
   await expectWhole(await waiting, 50);
   await expect(collected(stalled)).rejects.toThrow('the client does not read its response');
   await server.request(200, 'write');

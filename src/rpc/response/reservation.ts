@@ -7,8 +7,8 @@ import { type Clock, RequestError, Status, type Timer } from '../../base/index.t
 import type { ResponseBudget } from '../../node/index.ts';
 import { type CallContext, CallError } from '../../wire/index.ts';
 
-/** A client that takes nothing for this long loses its response: while others wait for memory, and otherwise. */
-const STALL_MS_CONTENDED = 5000;
+/** A client that takes nothing for this long loses its response: while others wait for its memory, and otherwise. */
+const STALL_MS_CONTENDED = 10_000;
 const STALL_MS_MAX = 60_000;
 
 export class Reservation {
@@ -92,7 +92,7 @@ export class Reservation {
 
   #checkStall(): void {
     const stalledMs = this.#clock.now() - this.#progressAt;
-    if (stalledMs < (this.#budget.waiting > 0 ? STALL_MS_CONTENDED : STALL_MS_MAX)) {
+    if (stalledMs < (this.#bytes > 0 && this.#budget.waiting > 0 ? STALL_MS_CONTENDED : STALL_MS_MAX)) {
       this.#stallTimer = this.#clock.after(STALL_MS_CONTENDED, () => this.#checkStall());
       return;
     }
