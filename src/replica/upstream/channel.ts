@@ -54,7 +54,6 @@ export class Channel implements Connection {
   readonly #wire: WireConnection;
   /** Resolves when the server has sent a frame, or to the reason why it has not. */
   readonly #opened: Promise<string | undefined>;
-  #isAdmitted = false;
   #rejectsPlaceholder = false;
 
   constructor(route: Route<Channel>, options: ChannelOptions) {
@@ -81,11 +80,6 @@ export class Channel implements Connection {
     return this.route.isActive && this.#wire.isOpen;
   }
 
-  /** Whether it has passed the checks of `admit`. */
-  get isAdmitted(): boolean {
-    return this.#isAdmitted;
-  }
-
   /** Whether the server allows one more call. One stream stays free for health checks. */
   get hasCapacity(): boolean {
     return this.route.size < Math.max(1, (this.#wire.streamsMax ?? Infinity) - 1);
@@ -96,7 +90,6 @@ export class Channel implements Connection {
    */
   async admit(): Promise<Problem | undefined> {
     const problem = await this.#check();
-    this.#isAdmitted = problem === undefined;
     if (problem === undefined) return undefined;
     this.route.drop(problem.reason);
     return { ...problem, endpoint: this.route.endpoint };
