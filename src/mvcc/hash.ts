@@ -19,7 +19,6 @@
  */
 
 import { type Bytes, bytesOf, crc32c, KEY_INFINITY, type Key } from '../base/index.ts';
-import { StoreCorruptError } from './restore.ts';
 import { type PositionBatch, PositionList, SortedPositions } from './sorted-positions.ts';
 import type { StoreState } from './state.ts';
 
@@ -134,9 +133,13 @@ export class RecordsHash {
     this.#hash = this.#crc32c(bytes, crc32c(tombstone ? this.#tombstoneKey : this.#putKey, this.#hash), from, to);
   }
 
-  /** The hash, after the last record. Throws StoreCorruptError if a record that the index names was missing. */
-  result(): number {
-    if (!this.#isKeptLeft) return this.#hash;
-    throw new StoreCorruptError(`the record of revision ${this.#kept.main}.${this.#kept.sub} is missing`);
+  /** The hash, after the last record. */
+  get hash(): number {
+    return this.#hash;
+  }
+
+  /** After the last record: the first one that the index names and that was not among them, as main.sub. */
+  get missing(): string | undefined {
+    return this.#isKeptLeft ? `${this.#kept.main}.${this.#kept.sub}` : undefined;
   }
 }

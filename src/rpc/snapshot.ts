@@ -21,8 +21,8 @@ const BLOB_BYTES_MAX = 256 * 1024;
 const VERSION = new TextEncoder().encode(STORAGE_VERSION);
 
 /**
- * A client that reads nothing for this long is cut off: its snapshot keeps the disk from freeing space, and another
- * client may need its place.
+ * A client that reads nothing for this long is disconnected: compactions wait for its snapshot, and only a few may be
+ * open.
  */
 export const SNAPSHOT_UNREAD_MS_MAX = 60_000;
 

@@ -1,11 +1,13 @@
-/** A hash that is under way when a snapshot replaces the store. */
+/** HashKV while a snapshot replaces the store, and when the store cannot be read. */
 
-import { expect, test } from 'vitest';
+import { StoreHash } from '../../src/node/maintenance/store-hash.ts';
+import { MemoryTable } from '../support/memory-table.ts';
+import { expect, test, vi } from 'vitest';
 import { bytesOf } from '../../src/base/index.ts';
 import { Store } from '../../src/mvcc/index.ts';
 import type { StoreParts } from '../../src/node/apply/replaceable-store.ts';
 import { Reader } from '../../src/node/read/reader.ts';
-import { LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
+import { LevelDatabase, RecordBackend, recordKey } from '../../src/storage/index.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
@@ -51,4 +53,26 @@ test('it is of the store that it began with, which stays open for it', async () 
     expect([open, reader.open]).toEqual([1, 0]);
     await Promise.all([old.backend.close(), next.backend.close()]);
   });
+});
+
+test('an error of the read is the error of the hash, and a missing record fails the store', async () => {
+  const table = new MemoryTable();
+  const onFailure = vi.fn();
+  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const store = new Store(backend, leasesOf());
+  const put = { value: bytesOf('v'), lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
+  for (const key of ['a', 'b', 'c']) store.apply({ kind: 'put', key, ...put });
+  store.compact(3);
+  backend.commit({ index: 1, term: 1 });
+  const hash = new StoreHash(new SteppedClock(), { store, backend }, new AbortController().signal);
+
+  vi.spyOn(table, 'scan').mockImplementationOnce(() => {
+    throw new Error('input/output error');
+  });
+  await expect(hash.at(0)).rejects.toThrow('input/output error');
+  expect([backend.isPinned, onFailure.mock.calls]).toEqual([false, []]);
+
+  table.tamper(recordKey(2, 0), undefined);
+  await expect(hash.at(0)).rejects.toThrow('record 2.0 is missing');
+  expect(onFailure).toHaveBeenCalledOnce();
 });

@@ -3,7 +3,7 @@
  * staged beside the store, and activated.
  */
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type Bytes, present } from '../../src/base/index.ts';
 import { encodePeerSnapshot, fromPeerSnapshot } from '../../src/snapshot/index.ts';
 import { STATE_CHUNK_BYTES_MAX } from '../../src/snapshot/peer/peer-writer.ts';
@@ -147,6 +147,21 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     const staged = await directory.stage(fromPeerSnapshot(encodePeerSnapshot(snapshot)));
     expect(await scanned(staged.backend)).toEqual(filled(2, 12));
     await staged.discard();
+    await closeAll(directory);
+  });
+
+  withTables('it waits for deletions that a long entry has not committed yet', async (under) => {
+    const directory = await openSmall(under);
+    const { backend } = directory;
+    fill(backend, 2, 9, 5);
+    await backend.checkpoint();
+    backend.deleteRecord(2, 0);
+    const after = vi.spyOn(UNGATHERED.clock, 'after');
+    const opening = backend.snapshot();
+    await vi.waitFor(() => expect(after).toHaveBeenCalled());
+    backend.commit({ index: 6, term: 1 });
+    after.mockRestore();
+    expect((await opening).recordCount).toBe(7);
     await closeAll(directory);
   });
 

@@ -1,6 +1,6 @@
 /** HashKV in one go, for tests of the store without a backend. */
 
-import { crc32c } from '../../src/base/index.ts';
+import { assert, crc32c } from '../../src/base/index.ts';
 import { type HashedRecords, RecordsHash, type Store } from '../../src/mvcc/index.ts';
 import type { HashAt } from '../../src/node/index.ts';
 import type { RecordMap } from './record-map.ts';
@@ -17,5 +17,6 @@ export function hashRecords(hashed: HashedRecords, records: RecordMap): HashAt {
   for (const { main, sub, tombstone, keyValue } of records.scan()) {
     hash.add(main, sub, tombstone, keyValue, 0, keyValue.length);
   }
-  return { hash: hash.result(), compactRevision: hashed.compactRevision, hashRevision: hashed.revision };
+  assert(hash.missing === undefined, 'every record that the index names is there');
+  return { hash: hash.hash, compactRevision: hashed.compactRevision, hashRevision: hashed.revision };
 }

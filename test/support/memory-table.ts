@@ -133,7 +133,7 @@ export class MemoryTable implements OrderedTable {
     const keys = this.keys();
     const first = keys.findIndex((key) => key >= from);
     const chunk = first < 0 ? [] : keys.slice(first, first + CHUNK_ROWS).filter((key) => key < to);
-    return chunk.map((key) => [key, this.#rows.get(key) as Bytes]);
+    return chunk.map((key) => [key, this.get(key) as Bytes]);
   }
 
   async flush(): Promise<void> {

@@ -7,7 +7,7 @@ import { type Bytes, copyBytes } from '../../base/index.ts';
 import { quickCrc32c } from '../../codec/index.ts';
 import { type HashedRecords, RecordsHash } from '../../mvcc/index.ts';
 import { encodePeerSnapshot, saveForEtcd } from '../../snapshot/index.ts';
-import { RecordTotals, type StateSnapshot, type TakeRecord } from '../../storage/index.ts';
+import { BackendCorruptError, RecordTotals, type StateSnapshot, type TakeRecord } from '../../storage/index.ts';
 
 export interface Totals {
   readonly count: number;
@@ -54,7 +54,8 @@ export const READ_JOBS: { readonly [N in JobName]: Job<N> } = {
     const hash = new RecordsHash(hashed, quickCrc32c);
     const take: TakeRecord = (main, sub, tombstone, bytes, from, to) => hash.add(main, sub, tombstone, bytes, from, to);
     for await (const _ of snapshot.scanRecords(take, undefined, Math.max(0, hashed.revision))) yield undefined;
-    yield hash.result();
+    if (hash.missing !== undefined) throw new BackendCorruptError(snapshot.path, `record ${hash.missing} is missing`);
+    yield hash.hash;
   },
 
   async *etcdSnapshot(snapshot, _input, spare) {

@@ -47,7 +47,7 @@ export class StoreComparison {
 
   constructor(options: StoreComparisonOptions) {
     this.#options = options;
-    this.#own = new OwnHash(options.node);
+    this.#own = new OwnHash(options.node, options.logger);
   }
 
   start(): void {
@@ -148,11 +148,13 @@ export function differing(own: bigint, hashes: ReadonlyMap<bigint, StoreHash | u
  */
 class OwnHash {
   readonly #node: Pick<Node, 'hashKv'>;
+  readonly #logger: Logger;
   #revision = 0;
   #hash: StoreHash | 'hashing' | undefined;
 
-  constructor(node: Pick<Node, 'hashKv'>) {
+  constructor(node: Pick<Node, 'hashKv'>, logger: Logger) {
     this.#node = node;
+    this.#logger = logger;
   }
 
   /** Undefined if the store cannot be hashed there, because it is compacted. Each result is given once. */
@@ -170,7 +172,9 @@ class OwnHash {
       },
       (error: unknown) => {
         // The revision may not have arrived yet: the next question tries again.
-        if (error instanceof RequestError && error.code === 'futureRevision') this.#revision = 0;
+        const code = error instanceof RequestError ? error.code : undefined;
+        if (code === 'futureRevision') this.#revision = 0;
+        else if (code !== 'compacted') this.#logger.warn('could not hash the store for a comparison', { error });
         this.#hash = undefined;
       },
     );

@@ -95,6 +95,7 @@ export class StateSnapshot implements RecordSource {
           throw new BackendCorruptError(this.path, `record "${key}" is not as it was written`);
         }
         take(main, sub, isTombstone(value, 0), value, RECORD_HEAD_BYTES, value.length);
+        free(value);
       }
       yield;
     }
@@ -127,7 +128,10 @@ export class StateSnapshot implements RecordSource {
     let bytes = 0;
     for await (const rows of this.#table.scan(RECORD_KEYS_FROM, recordKey(this.mark.currentRevision + 1, 0))) {
       this.closed.throwIfAborted();
-      for (const [, value] of rows) bytes += value.length - RECORD_HEAD_BYTES;
+      for (const [, value] of rows) {
+        bytes += value.length - RECORD_HEAD_BYTES;
+        free(value);
+      }
     }
     return bytes;
   }
@@ -155,6 +159,18 @@ export class StateSnapshot implements RecordSource {
   close(): void {
     this.#closing.abort(new Error('the snapshot has been closed'));
   }
+}
+
+/** Smaller values are not worth the call. */
+const FREED_BYTES_MIN = 2048;
+
+/**
+ * Frees a scanned value now, so that the next one gets the same memory. The garbage collector frees values in bulk, the
+ * allocator returns their pages to the system, and faulting new ones in takes a third of a scan's time. Node 20 has no
+ * ArrayBuffer.prototype.transfer.
+ */
+function free({ buffer, length }: Bytes): void {
+  if (length >= FREED_BYTES_MIN) (buffer as { transfer?: (length: number) => unknown }).transfer?.(0);
 }
 
 /** Copies all states and items. Rejects with BackendCorruptError. */
