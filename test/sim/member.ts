@@ -20,7 +20,7 @@ import type { SimulatedCode } from './code.ts';
 import type { LifeMarks, Look } from './consensus.ts';
 import { MemberLog } from './member-log.ts';
 import { nodeSettings, type Settings } from './settings.ts';
-import { type DiskMood, SlowDisk, SlowTables } from './slow-disk.ts';
+import { type DiskMood, SlowDisk, SlowTables, StrayRecord } from './slow-disk.ts';
 import type { Trace } from './trace.ts';
 
 export const CLUSTER_ID = 0xc1n;
@@ -161,7 +161,7 @@ export class SimulatedMember {
     this.name = name;
     this.#prng = new SeededPrng(seed);
     this.log = new MemberLog(around.failed, around.entered);
-    this.mood = { ...CALM, syncMsMax: around.settings.syncMsMax };
+    this.mood = { ...CALM, syncMsMax: around.settings.syncMsMax, stray: new StrayRecord() };
   }
 
   /** Empty if it joined a running cluster. */

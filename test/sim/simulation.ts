@@ -10,8 +10,9 @@
  * history, and nothing that was acknowledged may be missing.
  */
 
+import { backUp } from './backups.ts';
 import { below, type Prng, RequestError, SeededPrng } from '../../src/base/index.ts';
-import type { ClusterMember, Node } from '../../src/node/index.ts';
+import type { ClusterMember, HashAt, Node } from '../../src/node/index.ts';
 import { MemoryNetwork } from '../support/memory-network.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { Clients } from './clients.ts';
@@ -57,6 +58,7 @@ const HEALING_WRITE_MS = 2000;
 const WATCHERS_EVERY_MS = 30;
 const LEASES_EVERY_MS = 60;
 const HASH_EVERY_MS = 500;
+const BACKUP_EVERY_MS = 1500;
 /** Between two attempts to empty a disk, and from when one member is cut off until another one's is emptied. */
 const EMPTYING_MS = 237.25;
 
@@ -183,7 +185,8 @@ export class Simulation {
     for (let i = 0; i < clients; i++) this.#every(thinkMs, () => this.#isHealed || this.#clients.act());
     this.#every(WATCHERS_EVERY_MS, () => this.#isHealed || this.#watchers.act());
     this.#every(LEASES_EVERY_MS, () => this.#isHealed || this.#owners.act());
-    this.#every(HASH_EVERY_MS, () => this.#compareHashes());
+    this.#every(HASH_EVERY_MS, () => void this.#compareHashes());
+    this.#every(BACKUP_EVERY_MS, () => this.#isHealed || this.#backUp());
     if (this.#settings.emptiesDisk) this.#emptyDiskLater();
     if (this.#settings.weights.size > 0) this.#every(faultEveryMs, () => this.#isHealed || this.#nemesis.act());
   }
@@ -274,16 +277,25 @@ export class Simulation {
     this.#clients.look();
   }
 
-  #compareHashes(): void {
+  async #compareHashes(): Promise<void> {
     const nodes = this.#nodes;
     if (nodes.length === 0) return;
     const revision = Math.min(...nodes.map((node) => node.revision));
-    for (const node of nodes) if (revision >= node.store.compactRevision) void this.#hash(node, revision);
+    const comparable = nodes.filter((node) => revision >= node.store.compactRevision);
+    await Promise.all(comparable.map((node) => this.#hash(node, node.hashKv(revision))));
   }
 
-  async #hash(node: Node, revision: number): Promise<void> {
+  #backUp(): void {
+    const nodes = this.#nodes;
+    const node = nodes[below(this.#prng, Math.max(1, nodes.length))];
+    if (node !== undefined) void this.#hash(node, backUp(node, this.#clock, this.#newPrng()));
+  }
+
+  async #hash(node: Node, hashing: Promise<HashAt | undefined>): Promise<void> {
     try {
-      const { hash, compactRevision, hashRevision } = await node.hashKv(revision);
+      const result = await hashing;
+      if (result === undefined) return;
+      const { hash, compactRevision, hashRevision } = result;
       const place = `${hashRevision}/${compactRevision}`;
       const known = this.#hashes.get(place) ?? hash;
       if (this.#hashes.has(place)) this.#hashesCompared++;
@@ -337,9 +349,11 @@ export class Simulation {
     for (const replica of this.#replicas) this.#clients.read(replica);
     this.#clients.checkFates();
     this.#watchers.checkGauges(this.#readers, this.#replicas.length);
-    this.#compareHashes();
-    await quiet();
-    if (this.#violation !== undefined) throw this.#violation;
+    let isCompared = false;
+    void this.#compareHashes().then(() => {
+      isCompared = true;
+    });
+    await this.#stepUntil(() => isCompared);
   }
 
   #reconcile(): void {

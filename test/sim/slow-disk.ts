@@ -4,7 +4,10 @@
  * began comes to an end.
  */
 
-import { below, type Prng } from '../../src/base/index.ts';
+import { openLayout } from '../../src/storage/backend/table-layout.ts';
+import { mainOfKey } from '../../src/storage/backend/record-key.ts';
+import { readSummary } from '../../src/storage/backend/table-summary.ts';
+import { type Bytes, below, type Prng } from '../../src/base/index.ts';
 import type { Disk, DiskFile, OrderedTable, Tables } from '../../src/storage/index.ts';
 import { type MemoryDisk } from '../support/memory-disk.ts';
 import { type MemoryTables } from '../support/memory-tables.ts';
@@ -22,6 +25,32 @@ export interface DiskMood {
   batchesFail: boolean;
   /** The disk has no room for batches of the store. */
   storeIsFull: boolean;
+  /** Makes a compacted record come back at a later start; undefined for a disk that does not. */
+  stray?: StrayRecord;
+}
+
+/** What google/leveldb#320 does to the files of an earlier release: a deleted record is read again. Happens once. */
+export class StrayRecord {
+  readonly #rows = new Map<string, Bytes>();
+  #hasComeBack = false;
+
+  deleted(table: OrderedTable, key: string): void {
+    const value = this.#hasComeBack || mainOfKey(key) < 0 ? undefined : table.get(key);
+    if (value !== undefined) this.#rows.set(key, value);
+  }
+
+  async opened(table: OrderedTable, prng: Prng): Promise<void> {
+    if (this.#rows.size === 0) return;
+    const { finishedCompactRevision } = (await readSummary(await openLayout(table))).mark;
+    const gone = [...this.#rows].filter(([key]) => mainOfKey(key) < finishedCompactRevision && !table.get(key));
+    const row = gone[below(prng, gone.length + 1)];
+    if (row === undefined) return;
+    this.#hasComeBack = true;
+    this.#rows.clear();
+    const batch = table.batch();
+    batch.put(...row);
+    await batch.write();
+  }
 }
 
 export interface SlowDiskOptions {
@@ -128,6 +157,7 @@ export class SlowTables implements Tables {
     await stillAlive(this.#options);
     const table = await this.#tables.open(path);
     const options = this.#options;
+    await options.mood.stray?.opened(table, options.prng);
     // As LevelDB does, it rejects everything once something has failed.
     let failure: Error | undefined;
     const write = async (msMax: number, what: () => Promise<void>): Promise<void> => {
@@ -139,7 +169,12 @@ export class SlowTables implements Tables {
     return {
       path,
       get: (key) => table.get(key),
-      scan: (from, to) => table.scan(from, to),
+      async *scan(from, to) {
+        for await (const rows of table.scan(from, to)) {
+          await takes(options, options.mood.batchMsMax);
+          yield rows;
+        }
+      },
       view: () => table.view(),
       // Counting its bytes takes long, and nobody asks.
       sizeBytes: () => 0,
@@ -148,7 +183,10 @@ export class SlowTables implements Tables {
         const batch = table.batch();
         return {
           put: (key, value) => batch.put(key, value),
-          delete: (key) => batch.delete(key),
+          delete: (key) => {
+            options.mood.stray?.deleted(table, key);
+            batch.delete(key);
+          },
           write: () =>
             write(options.mood.batchMsMax, async () => {
               if (options.mood.batchesFail) {
