@@ -1,14 +1,14 @@
 /** HashKV while a snapshot replaces the store, and when the store cannot be read. */
 
-import { StoreHash } from '../../src/node/maintenance/store-hash.ts';
-import { MemoryTable } from '../support/memory-table.ts';
 import { expect, test, vi } from 'vitest';
 import { bytesOf } from '../../src/base/index.ts';
 import { Store } from '../../src/mvcc/index.ts';
 import type { StoreParts } from '../../src/node/apply/replaceable-store.ts';
+import { StoreHash } from '../../src/node/maintenance/store-hash.ts';
 import { Reader } from '../../src/node/read/reader.ts';
 import { LevelDatabase, RecordBackend, recordKey } from '../../src/storage/index.ts';
 import { leasesOf } from '../support/lease-book.ts';
+import { MemoryTable } from '../support/memory-table.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { UNGATHERED } from '../support/ungathered.ts';

@@ -1,4 +1,6 @@
-/** Backups that are read slowly while the cluster works and fails. Each is restored, and must be a state that it had. */
+/**
+ * Backups that are read slowly while the cluster works and fails. Each is restored, and must be a state that it had.
+ */
 
 import { type Bytes, below, type Clock, type Prng, RequestError } from '../../src/base/index.ts';
 import { AppliedState } from '../../src/node/apply/applied-state.ts';
@@ -18,7 +20,10 @@ const SHA256_BYTES = 32;
 export async function backUp(node: Node, clock: Clock, prng: Prng): Promise<HashAt | undefined> {
   const file = await saved(node, () => pause(clock, below(prng, CHUNK_PAUSE_MS_MAX)));
   if (file === undefined) return undefined;
-  const source = { bytes: file.length - SHA256_BYTES, read: (at: number, length: number) => file.subarray(at, at + length) };
+  const source = {
+    bytes: file.length - SHA256_BYTES,
+    read: (at: number, length: number) => file.subarray(at, at + length),
+  };
   const imported = new EtcdImport(new BoltReader(source));
   const table = new MemoryTable();
   await writeStore(table, (sink) => imported.writeTo(sink));

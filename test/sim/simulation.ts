@@ -10,11 +10,11 @@
  * history, and nothing that was acknowledged may be missing.
  */
 
-import { backUp } from './backups.ts';
 import { below, type Prng, RequestError, SeededPrng } from '../../src/base/index.ts';
 import type { ClusterMember, HashAt, Node } from '../../src/node/index.ts';
 import { MemoryNetwork } from '../support/memory-network.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
+import { backUp } from './backups.ts';
 import { Clients } from './clients.ts';
 import type { Codes } from './code.ts';
 import { Consensus } from './consensus.ts';

@@ -4,10 +4,10 @@
  * began comes to an end.
  */
 
-import { openLayout } from '../../src/storage/backend/table-layout.ts';
-import { mainOfKey } from '../../src/storage/backend/record-key.ts';
-import { readSummary } from '../../src/storage/backend/table-summary.ts';
 import { type Bytes, below, type Prng } from '../../src/base/index.ts';
+import { mainOfKey } from '../../src/storage/backend/record-key.ts';
+import { openLayout } from '../../src/storage/backend/table-layout.ts';
+import { readSummary } from '../../src/storage/backend/table-summary.ts';
 import type { Disk, DiskFile, OrderedTable, Tables } from '../../src/storage/index.ts';
 import { type MemoryDisk } from '../support/memory-disk.ts';
 import { type MemoryTables } from '../support/memory-tables.ts';

@@ -23,7 +23,8 @@ export interface RowScanner {
   readonly path: string;
   /**
    * The rows with from <= key < to, in chunks. Batches may be written between two chunks, so only rows that do not
-   * change meanwhile are read consistently. Each value has memory of its own, which is the caller's. Throws BackendCorruptError.
+   * change meanwhile are read consistently. Each value has memory of its own, which is the caller's. Throws
+   * BackendCorruptError.
    */
   scan(from: string, to: string): AsyncIterable<readonly Row[]>;
 }
