@@ -8,7 +8,7 @@ import { on } from 'node:events';
 import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { type Bytes, RequestError } from '../../base/index.ts';
-import { BackendCorruptError, type StateSnapshot, type TableShare, type TakeRecord } from '../../storage/index.ts';
+import { BackendCorruptError, type SnapshotContents, type StateSnapshot, type TableShare, type TakeRecord } from '../../storage/index.ts';
 import { type JobName, READ_JOBS, type ReadJobs, unpackRecords } from './read-jobs.ts';
 import type { FromThread, ThreadJob, ToThread } from './read-thread.ts';
 
@@ -17,6 +17,8 @@ const PROGRAM = new URL('./read-thread.js', import.meta.url);
 /** A read of fewer records and bytes is small. */
 const THREAD_RECORDS_MIN = 20_000;
 const THREAD_BYTES_MIN = 8 * 1024 * 1024;
+/** Chunks of up to a thousand leases and other states. A job encodes them without a pause. */
+const THREAD_STATE_CHUNKS_MIN = 3;
 /** V8's young generation in the thread. */
 const YOUNG_GENERATION_MB = 24;
 
@@ -37,10 +39,7 @@ export function longRead<N extends JobName>(
   options: LongReadOptions = {},
 ): AsyncIterable<ReadJobs[N]['output']> {
   const { share } = snapshot;
-  const { count, bytes } = snapshot.contents.summary;
-  const { records = count } = options;
-  const isLarge = records >= THREAD_RECORDS_MIN || (bytes * records) / Math.max(1, count) >= THREAD_BYTES_MIN;
-  if (!isLarge || share === undefined || !hasProgram()) return READ_JOBS[name](snapshot, input, []);
+  if (share === undefined || !isLarge(snapshot.contents, options.records) || !hasProgram()) return READ_JOBS[name](snapshot, input, []);
   return inThread(snapshot, share, { name, input }, options);
 }
 
@@ -55,6 +54,11 @@ export async function* readRecords(
     unpackRecords(packed, take);
     yield;
   }
+}
+
+function isLarge({ summary, states }: SnapshotContents, records = summary.count): boolean {
+  const bytes = (summary.bytes * records) / Math.max(1, summary.count);
+  return records >= THREAD_RECORDS_MIN || bytes >= THREAD_BYTES_MIN || states.length >= THREAD_STATE_CHUNKS_MIN;
 }
 
 let isInstalled: boolean | undefined;

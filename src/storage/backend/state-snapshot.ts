@@ -50,6 +50,8 @@ export class StateSnapshot implements RecordSource {
   readonly share: (() => TableShare) | undefined;
   readonly #table: RowScanner;
   readonly #closing = new AbortController();
+  /** The chunk that was read last. Users and roles are over a hundred states, mostly in one chunk. */
+  #unpacked: { readonly memory: SharedArrayBuffer; readonly items: readonly Item[] } | undefined;
 
   constructor(table: RowScanner & Pick<OrderedTable, 'share'>, contents: SnapshotContents) {
     this.#table = table;
@@ -141,7 +143,8 @@ export class StateSnapshot implements RecordSource {
     for (const { firstName, lastName, memory } of this.contents.states) {
       this.closed.throwIfAborted();
       if (lastName < prefix || firstName.slice(0, prefix.length) > prefix) continue;
-      yield unpackStates(memory).filter(({ name }) => name.startsWith(prefix));
+      if (this.#unpacked?.memory !== memory) this.#unpacked = { memory, items: unpackStates(memory) };
+      yield this.#unpacked.items.filter(({ name }) => name.startsWith(prefix));
     }
   }
 
