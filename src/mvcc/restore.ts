@@ -114,7 +114,7 @@ export class Restoration {
 
 /**
  * Whether the record main.sub of a key is one that a compaction had removed. It is if the index does not have it. An
- * index that was built from the records has it, and then the key's next revision may give it away: a finished
+ * index that was built from the records has it, and then the key's next revision may reveal it: a finished
  * compaction would have removed the record, or the key is created again without a delete in between.
  */
 export function isStray(index: KeyIndex, key: Key, main: number, sub: number, finished: number): boolean {

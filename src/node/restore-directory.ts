@@ -59,7 +59,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     await directory.backend.close();
     return { revision };
   } catch (error) {
-    // The first error tells more than one of the closing.
+    // The first error says more than one from the closing.
     await Promise.allSettled([staged?.discard(), directory.wal.close(), directory.backend.close()]);
     throw error;
   }

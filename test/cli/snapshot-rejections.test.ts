@@ -26,7 +26,7 @@ function changed(file: Buffer, at: number): Buffer {
   return copy;
 }
 
-const REFUSED: readonly (readonly [what: string, of: (file: Buffer) => Buffer, message: RegExp])[] = [
+const REJECTED: readonly (readonly [what: string, of: (file: Buffer) => Buffer, message: RegExp])[] = [
   ['empty', () => Buffer.alloc(0), /^\S+ is empty$/],
   ['cut', (file) => file.subarray(0, file.length - 700), /sample\.db.* cut/],
   ['cut so that it seems to have a hash', (file) => file.subarray(0, 1024 + 32), /cut|changed since it was saved/],
@@ -37,10 +37,10 @@ const REFUSED: readonly (readonly [what: string, of: (file: Buffer) => Buffer, m
   ['packed and cut', (file) => gzipSync(file).subarray(0, 700), /packed with gzip and cannot be unpacked/],
 ];
 
-test.each(SAMPLES)('%s: a changed file is refused with one line', async (_, sample) => {
+test.each(SAMPLES)('%s: a changed file is rejected with one line', async (_, sample) => {
   await withSample(sample, async (file, directory) => {
     const whole = await readFile(file);
-    for (const [what, of, message] of REFUSED) {
+    for (const [what, of, message] of REJECTED) {
       await writeFile(file, of(whole));
       const request = { file, server: [`--data-dir=${directory}`], bump: 0, checksHash: true, logger: SILENT_LOGGER };
       await expect(restoreFile(request), what).rejects.toThrow(message);
@@ -50,19 +50,22 @@ test.each(SAMPLES)('%s: a changed file is refused with one line', async (_, samp
   });
 });
 
-test.each(SAMPLES)('%s: damage is found without the hash, too, and leaves no directory behind', async (_, sample) => {
-  await withSample(sample, async (file, directory) => {
-    const whole = await readFile(file);
-    // In the middle of what the newest revisions have left.
-    await writeFile(file, changed(whole, Math.floor(whole.length * 0.6)).fill(0x5a, 1200, 1210));
-    await mkdir(directory);
-    const server = [`--data-dir=${directory}`, `--wal-dir=${directory}-wal`];
-    const request = { file, server, bump: 0, checksHash: false, logger: SILENT_LOGGER };
-    await expect(restoreFile(request)).rejects.toThrow(/damaged|not as it was written|out of order|missing/);
-    expect(await readdir(directory)).toEqual([]);
-    expect(await readdir(dirname(directory))).not.toContain('restored-wal');
-  });
-});
+test.each(SAMPLES)(
+  '%s: corruption is found without the hash, too, and leaves no directory behind',
+  async (_, sample) => {
+    await withSample(sample, async (file, directory) => {
+      const whole = await readFile(file);
+      // In the middle of what the newest revisions have left.
+      await writeFile(file, changed(whole, Math.floor(whole.length * 0.6)).fill(0x5a, 1200, 1210));
+      await mkdir(directory);
+      const server = [`--data-dir=${directory}`, `--wal-dir=${directory}-wal`];
+      const request = { file, server, bump: 0, checksHash: false, logger: SILENT_LOGGER };
+      await expect(restoreFile(request)).rejects.toThrow(/damaged|not as it was written|out of order|missing/);
+      expect(await readdir(directory)).toEqual([]);
+      expect(await readdir(dirname(directory))).not.toContain('restored-wal');
+    });
+  },
+);
 
 test('a file that gzip has packed is read as it is', async () => {
   await withSample(SAMPLES[0][1], async (file, directory) => {
@@ -75,7 +78,7 @@ test('a file that gzip has packed is read as it is', async () => {
 
 test('a database that was copied is restored without a hash check', async () => {
   await withSample(SAMPLES[0][1], async (file, directory) => {
-    // etcd makes its file larger before it needs the room.
+    // etcd makes its file larger before it needs the space.
     await writeFile(file, Buffer.concat([(await readFile(file)).subarray(0, -32), Buffer.alloc(65_536)]));
     await restored(file, directory, ({ store }) => expect(keysAt(store)).toHaveLength(27), { checksHash: false });
   });
@@ -131,7 +134,7 @@ test('the directory is never marked as restored if the hash is wrong', async () 
     await writeFile(file, changed(whole, whole.length - 1));
     const renamed = vi.spyOn(NodeDisk.prototype, 'rename');
     await expect(restore(file, directory)).rejects.toThrow('has changed since it was saved');
-    // The first FORMAT says that a restore is under way.
+    // The first FORMAT says that a restore is in flight.
     expect(renamed.mock.calls.filter(([, to]) => to.endsWith('/FORMAT'))).toHaveLength(1);
   });
 });

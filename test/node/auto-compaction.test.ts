@@ -60,15 +60,15 @@ test('only the leader compacts', () => {
 
 test('a compaction that has failed is tried again, even if nothing was written since', () => {
   const clock = new SimulatedClock();
-  const asked: number[] = [];
+  const requested: number[] = [];
   new AutoCompaction({
     clock,
     mode: { mode: 'revision', keepRevisions: 10 },
     currentRevision: () => 100,
-    compactRevision: () => asked[1] ?? -1,
+    compactRevision: () => requested[1] ?? -1,
     isLeader: () => true,
-    compact: (revision) => asked.push(revision),
+    compact: (revision) => requested.push(revision),
   }).start();
   clock.advance(HOUR);
-  expect(asked).toEqual([90, 90]);
+  expect(requested).toEqual([90, 90]);
 });

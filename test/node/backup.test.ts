@@ -16,22 +16,19 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.end());
 
-test.each(['User', 'Role'] as const)(
-  '%s names too long for a snapshot refuse it until they are deleted',
-  async (of) => {
-    const change = async (how: 'Add' | 'Delete', name: string): Promise<void> => {
-      // All four requests have the name in field 1.
-      const request = encodeMessage(pb.AuthRoleAddRequest, { name });
-      expect(await cluster.settled(node.propose({ kind: `auth${of}${how}`, request }))).toMatchObject({ ok: true });
-    };
-    const longest = 'é'.repeat(16_384);
-    await change('Add', longest);
-    await change('Add', `${longest}x`);
-    await expect(cluster.settled(node.snapshot())).rejects.toMatchObject({ code: 'nameTooLongToSave' });
-    await change('Delete', `${longest}x`);
-    (await cluster.settled(node.snapshot())).close();
-  },
-);
+test.each(['User', 'Role'] as const)('%s names too long for a snapshot block it until they are deleted', async (of) => {
+  const change = async (how: 'Add' | 'Delete', name: string): Promise<void> => {
+    // All four requests have the name in field 1.
+    const request = encodeMessage(pb.AuthRoleAddRequest, { name });
+    expect(await cluster.settled(node.propose({ kind: `auth${of}${how}`, request }))).toMatchObject({ ok: true });
+  };
+  const longest = 'é'.repeat(16_384);
+  await change('Add', longest);
+  await change('Add', `${longest}x`);
+  await expect(cluster.settled(node.snapshot())).rejects.toMatchObject({ code: 'nameTooLongToSave' });
+  await change('Delete', `${longest}x`);
+  (await cluster.settled(node.snapshot())).close();
+});
 
 test('one snapshot too many is rejected as too many requests', async () => {
   for (let i = 0; i < SNAPSHOTS_OPEN_MAX; i++) await cluster.settled(node.snapshot());

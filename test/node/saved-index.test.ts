@@ -1,6 +1,6 @@
 /**
  * The index that one process leaves to the next is believed if it is of this store in this very state, and else built
- * anew.
+ * again.
  */
 
 import { afterEach, expect, test, vi } from 'vitest';
@@ -35,7 +35,7 @@ class Stored {
   }
 
   /**
-   * One process, from its start to its end in order, or without. Says whether it took the saved index, and the keys it
+   * One process, from its start to a clean shutdown or a kill. Says whether it took the saved index, and the keys it
    * began with.
    */
   async life(
@@ -62,7 +62,7 @@ class Stored {
     this.table = this.table.crash(prng);
   }
 
-  /** Deletes the key, and compacts until nothing tells of it. */
+  /** Deletes the key, and compacts until no trace of it is left. */
   remove(state: AppliedState, saved: SavedIndex, key: string): void {
     const { backend, store } = state;
     store.apply({ kind: 'deleteRange', range: { key, end: undefined }, prevKv: false });
@@ -111,7 +111,7 @@ async function grow(stored: Stored, state: AppliedState, saved: SavedIndex, coun
   stored.put(state, ...Array.from({ length: count }, (_, i) => `key-${i}`));
   await state.backend.checkpoint();
   saved.checkpointed(state);
-  for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => void setImmediate(resolve));
+  for (let tick = 0; tick < 20; tick++) await new Promise((resolve) => void setImmediate(resolve));
 }
 
 test('a serving member saves the index after a checkpoint, if enough has changed', async () => {

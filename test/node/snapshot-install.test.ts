@@ -65,7 +65,7 @@ class Life {
   }
 
   keys(): string[] {
-    return keysAt(this.state.store).map((pair) => pair.split(' ')[0] ?? '');
+    return keysAt(this.state.store).map((line) => line.split(' ')[0] ?? '');
   }
 
   async end(): Promise<void> {

@@ -122,7 +122,7 @@ test.each<[string, readonly (readonly [bigint, StoreHash | undefined])[], readon
     [0n],
   ],
   [
-    'no answers',
+    'no responses',
     [
       [1n, at(7)],
       [2n, undefined],

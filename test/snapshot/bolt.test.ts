@@ -36,7 +36,7 @@ function read(file: Bytes): Map<string, Rows> {
   );
 }
 
-const told = (buckets: ReadonlyMap<string, Rows>): unknown =>
+const described = (buckets: ReadonlyMap<string, Rows>): unknown =>
   [...buckets].map(([name, rows]) => [name, rows.map(([key, value]) => [key, Buffer.from(value).toString('hex')])]);
 
 /** Rows whose keys and values have these lengths; keys ascend. */
@@ -56,7 +56,7 @@ test('a database is read as it was written, whatever its rows', () => {
   fc.assert(
     fc.property(buckets, (given) => {
       const inOrder = new Map(given.toSorted(([a], [b]) => (a < b ? -1 : 1)));
-      expect(told(read(written(new Map(given))))).toEqual(told(inOrder));
+      expect(described(read(written(new Map(given))))).toEqual(described(inOrder));
     }),
     { seed: SEED, numRuns: RUNS },
   );
@@ -92,7 +92,7 @@ test('what is reserved for rows is enough for them, and not much more', () => {
       const file = written(buckets, reserved.bytes);
       expect(file.subarray(0, reserved.head.length).equals(reserved.head)).toBe(true);
       expect(file).toHaveLength(reserved.bytes);
-      expect(told(read(file))).toEqual(told(buckets));
+      expect(described(read(file))).toEqual(described(buckets));
       expect(file.length).toBeLessThan(1.02 * (bytes + 34 * lengths.length) + 10 * 4096);
     }),
     { seed: SEED, numRuns: 30 },
@@ -110,11 +110,11 @@ test('a branch has at least two children, however many leaves there are', () => 
   }
 });
 
-test('a changed or cut file is read correctly, or reported as corrupt', () => {
+test('a changed or truncated file is read correctly, or reported as corrupt', () => {
   const file = written(new Map([['key', rowsOf(Array.from({ length: 40 }, (_, i) => [i, 70 * i]))]]));
-  const tryToRead = (damaged: Bytes, what: string): void => {
+  const tryToRead = (corrupt: Bytes, what: string): void => {
     try {
-      read(damaged);
+      read(corrupt);
     } catch (error) {
       expect(error, what).toBeInstanceOf(BoltCorruptError);
     }
@@ -122,9 +122,9 @@ test('a changed or cut file is read correctly, or reported as corrupt', () => {
   for (let at = 0; at < file.length; at++) {
     // All of what describes the pages, and some of what is in them.
     if (at % 4096 > 160 && at % 97 !== 0) continue;
-    const damaged = Buffer.from(file);
-    damaged[at] = (damaged[at] ?? 0) ^ (1 << (at % 8));
-    tryToRead(damaged, `byte ${at}`);
+    const corrupt = Buffer.from(file);
+    corrupt[at] = (corrupt[at] ?? 0) ^ (1 << (at % 8));
+    tryToRead(corrupt, `byte ${at}`);
     expect(() => read(file.subarray(0, at)), `until ${at}`).toThrow(BoltCorruptError);
   }
 });

@@ -47,9 +47,9 @@ test.each([
 test('revisions, of puts and of deletes', () => {
   const rows = rowsOf('history', 'key');
   const again = rows.map(([key, value]): BoltRow => {
-    const place = decodeRevisionKey(key);
+    const revision = decodeRevisionKey(key);
     return [
-      place === undefined ? key.subarray(0, 0) : encodeRevisionKey(place.main, place.sub, place.tombstone),
+      revision === undefined ? key.subarray(0, 0) : encodeRevisionKey(revision.main, revision.sub, revision.tombstone),
       value,
     ];
   });

@@ -26,7 +26,7 @@ const put = (revision: number, key: string, lease: bigint): readonly [Bytes, Byt
   encodeKeyValue({ key, createRevision: revision, modRevision: revision, version: 1, value: bytesOf('v'), lease }),
 ];
 
-test('buckets that are left out, and leases that had to be made, are told with their numbers', async () => {
+test('buckets that are left out, and leases that had to be made, are reported with their numbers', async () => {
   const gadget = bytesOf('gadget');
   const imported = new EtcdImport(
     databaseOf({

@@ -239,7 +239,7 @@ test('a kill or a crash during its creation leaves a directory that can be creat
     };
     for (let ends = 0; ends < 3; ends++) {
       const opening = openMemory().catch(() => undefined);
-      for (let turns = random.next() % 60; turns > 0; turns--) await Promise.resolve();
+      for (let ticks = random.next() % 60; ticks > 0; ticks--) await Promise.resolve();
       if (random.next() % 2 === 0) disk = disk.kill();
       else crash();
       await opening;

@@ -115,7 +115,7 @@ test('MemoryDisk: after a crash the old disk and its files cannot be used', asyn
   await expect(disk.list('/d')).rejects.toThrow('crashed');
 });
 
-test('MemoryDisk: a full disk takes what fits and throws ENOSPC; removing a file makes room', async () => {
+test('MemoryDisk: a full disk takes what fits and throws ENOSPC; removing a file frees space', async () => {
   const disk = await memoryDisk();
   const file = await disk.create('/d/a');
   file.write(filled(10, 1), 0);

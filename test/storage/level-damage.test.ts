@@ -1,6 +1,6 @@
 /**
- * Real LevelDB files are corrupt, cut and removed. Either the damage is found, or the store is in the state after an
- * earlier commit that is not older than the last checkpoint. The log has the rest.
+ * Real LevelDB files are corrupted, truncated and removed. Either the corruption is found, or the store is in the state
+ * after an earlier commit that is not older than the last checkpoint. The log has the rest.
  */
 
 import { copyFile, link, mkdir, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
@@ -61,8 +61,8 @@ async function copy(from = intact): Promise<string> {
   return to;
 }
 
-/** `damaged`, or the applied index of a store that is whole as of then. */
-async function verdict(directory: string, valueBytes = VALUE_BYTES): Promise<'damaged' | number> {
+/** `corrupt`, or the applied index of a store that is whole as of then. */
+async function verdict(directory: string, valueBytes = VALUE_BYTES): Promise<'corrupt' | number> {
   let backend: RecordBackend | undefined;
   let table: LevelDatabase | undefined;
   try {
@@ -74,7 +74,7 @@ async function verdict(directory: string, valueBytes = VALUE_BYTES): Promise<'da
     expect(records.join() === expected.join(), `the records as of commit ${index}`).toBe(true);
     return index;
   } catch (error) {
-    if (error instanceof BackendCorruptError) return 'damaged';
+    if (error instanceof BackendCorruptError) return 'corrupt';
     throw error;
   } finally {
     await (backend ?? table)?.close();
@@ -95,7 +95,7 @@ test('an intact store opens', async () => {
   expect(await verdict(await copy())).toBe(COMMITS);
 });
 
-test('a log file is cut before 64 changed bytes, and that is told', async () => {
+test('a log file is truncated before 64 changed bytes, and that is reported', async () => {
   const size = (await readFile(present((await filesOf(intact, '.log'))[0], 'a log'))).length;
   expect(size).toBeGreaterThan(50_000);
   for (const part of [0, 0.1, 0.25, 0.5, 0.75, 0.9, 0.999]) {
@@ -103,10 +103,10 @@ test('a log file is cut before 64 changed bytes, and that is told', async () => 
     const log = present((await filesOf(directory, '.log'))[0], 'a log');
     const changedAt = Math.floor(size * part);
     await flip(log, changedAt, 64);
-    const told: LevelLogRest[] = [];
-    await (await LevelDatabase.open(directory, (rest) => told.push(rest))).close();
-    const [rest] = told;
-    expect(told).toEqual([{ file: log, offset: rest?.offset, bytes: size - (rest?.offset ?? 0) }]);
+    const reported: LevelLogRest[] = [];
+    await (await LevelDatabase.open(directory, (rest) => reported.push(rest))).close();
+    const [rest] = reported;
+    expect(reported).toEqual([{ file: log, offset: rest?.offset, bytes: size - (rest?.offset ?? 0) }]);
     expect(rest?.offset).toBeLessThanOrEqual(changedAt);
     expect(await verdict(directory)).toBeGreaterThanOrEqual(CHECKPOINT);
   }
@@ -168,18 +168,18 @@ test('64 changed bytes of a table are found, unless they have no effect', async 
   expect(tables.length).toBeGreaterThan(0);
   for (const table of tables) {
     const size = (await readFile(table)).length;
-    let refused = 0;
+    let rejected = 0;
     for (let part = 0; part < 24; part++) {
       const directory = await copy();
       await flip(table.replace(intact, directory), Math.floor(((size - 64) * part) / 23), 64);
       const found = await verdict(directory);
-      if (found === 'damaged') refused++;
+      if (found === 'corrupt') rejected++;
       else expect(found, `${table} part ${part}`).toBe(COMMITS);
       await rm(directory, { recursive: true });
     }
-    // Some damage has no effect: in summaries that were replaced, and in the list of filters at the end, which is
+    // Some corruption has no effect: in summaries that were replaced, and in the list of filters at the end, which is
     // empty.
-    expect(refused).toBeGreaterThanOrEqual(16);
+    expect(rejected).toBeGreaterThanOrEqual(16);
   }
 });
 
@@ -191,8 +191,8 @@ test('a missing file is found, unless it is the log', async () => {
     const found = await verdict(directory);
     if (name.endsWith('.log')) expect(found).toBeGreaterThanOrEqual(CHECKPOINT);
     else if (name === 'CURRENT')
-      expect(found === 'damaged' || found === 0, 'then it is empty, and the log is not').toBe(true);
-    else expect(found, name).toBe('damaged');
+      expect(found === 'corrupt' || found === 0, 'then it is empty, and the log is not').toBe(true);
+    else expect(found, name).toBe('corrupt');
   }
 });
 

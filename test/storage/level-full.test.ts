@@ -1,4 +1,4 @@
-/** LevelDB on a file system that runs full, and has room again. */
+/** LevelDB on a file system that runs full, and has free space again. */
 
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
@@ -14,7 +14,7 @@ const MiB = 1024 * 1024;
 const VALUE_BYTES = 4000;
 const MAIN_MAX = 8000;
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const tick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Bytes that can hardly be compressed. */
 const noise = Uint8Array.from(
@@ -36,18 +36,18 @@ const isSame = (value: Bytes | undefined, main: number): boolean =>
   value !== undefined && equalBytes(value, valueOf(main));
 
 test.skipIf(!hasMounts()).each([
-  ['with no room for a record of the log', 1.5 * MiB],
-  ['with room for a log, and none for what is written out of it', 12 * MiB],
-])('%s: all can be read all the while, nothing is lost, and it goes on by itself', async (_, freeBytes) => {
+  ['with no space for a record of the log', 1.5 * MiB],
+  ['with space for a log, and none for what is written out of it', 12 * MiB],
+])('%s: all can be read all the while, nothing is lost, and writes resume', async (_, freeBytes) => {
   const files = await SmallFileSystem.mount(64 * MiB);
   const path = `${files.path}/db`;
   const clock = new SimulatedClock();
   const random = new SeededPrng(20_260_111);
-  const told: boolean[] = [];
+  const reported: boolean[] = [];
   const open = async (): Promise<RecordBackend> =>
     RecordBackend.open(await LevelDatabase.open(path), {
       onFailure: (error) => expect.unreachable(error.message),
-      onSpaceChange: (isFull) => void told.push(isFull),
+      onSpaceChange: (isFull) => void reported.push(isFull),
       cacheBytes: MiB,
       clock,
     });
@@ -59,7 +59,7 @@ test.skipIf(!hasMounts()).each([
       backend.putRecord(main, 0, false, valueOf(main));
       backend.commit({ index: main, term: 1 });
       if (main % 20 === 0) clock.advance(BATCH_INTERVAL_MS);
-      await turn();
+      await tick();
       return main;
     };
     const readSome = (): void => {
@@ -71,29 +71,29 @@ test.skipIf(!hasMounts()).each([
     while ((await put()) < 1000);
     await backend.checkpoint();
     await files.leaveFree(freeBytes);
-    while ((await put()) < MAIN_MAX && told.length === 0);
-    expect(told).toEqual([true]);
+    while ((await put()) < MAIN_MAX && reported.length === 0);
+    expect(reported).toEqual([true]);
     for (let more = 0; more < 100; more++) {
       await put();
       readSome();
     }
     // In vain as yet.
     clock.advance(DISK_FULL_RETRY_MS);
-    for (let turns = 0; turns < 200; turns++) {
-      await turn();
+    for (let ticks = 0; ticks < 200; ticks++) {
+      await tick();
       readSome();
     }
-    expect(told).toEqual([true]);
+    expect(reported).toEqual([true]);
 
     await files.free();
-    while (told.length < 2) {
+    while (reported.length < 2) {
       clock.advance(DISK_FULL_RETRY_MS);
-      await turn();
+      await tick();
       readSome();
     }
     for (let more = 0; more < 100; more++) await put();
     expect((await backend.checkpoint()).index).toBe(main);
-    expect(told).toEqual([true, false]);
+    expect(reported).toEqual([true, false]);
     await backend.close();
 
     const again = await open();

@@ -63,14 +63,14 @@ async function snapshotOf(to: number, index: number, term: number): Promise<Uint
   return chunks;
 }
 
-test('a changed or cut snapshot is rejected', async () => {
+test('a changed or truncated snapshot is rejected', async () => {
   const [whole] = await snapshotOf(5, 3, 1);
   const directory = await openSmall({ disk: new MemoryDisk(), tables: new MemoryTables(), path: '/data' });
   for (let at = 0; at < present(whole, 'a chunk').length; at++) {
-    const damaged = present(whole, 'a chunk').slice();
-    damaged[at] = (damaged[at] ?? 0) ^ (1 << (at % 8));
-    await expect(directory.stage(fromPeerSnapshot(given([damaged]))), `byte ${at}`).rejects.toThrow('damaged');
-    await expect(directory.stage(fromPeerSnapshot(given([damaged.subarray(0, at)]))), `until ${at}`).rejects.toThrow(
+    const corrupt = present(whole, 'a chunk').slice();
+    corrupt[at] = (corrupt[at] ?? 0) ^ (1 << (at % 8));
+    await expect(directory.stage(fromPeerSnapshot(given([corrupt]))), `byte ${at}`).rejects.toThrow('damaged');
+    await expect(directory.stage(fromPeerSnapshot(given([corrupt.subarray(0, at)]))), `until ${at}`).rejects.toThrow(
       'damaged',
     );
   }
@@ -116,10 +116,10 @@ test('snapshots are received although the remains of earlier ones cannot be remo
   await closeAll(directory);
 });
 
-test('a full disk is told of the store in use only', async () => {
+test('a full disk is reported for the store in use only', async () => {
   const tables = new MemoryTables();
   const clock = new SimulatedClock();
-  const told: boolean[] = [];
+  const reported: boolean[] = [];
   const directory = await openDataDirectory({
     disk: new MemoryDisk(),
     tables,
@@ -130,22 +130,22 @@ test('a full disk is told of the store in use only', async () => {
       ...UNGATHERED,
       clock,
       onFailure: (error) => expect.unreachable(error.message),
-      onSpaceChange: (isFull) => void told.push(isFull),
+      onSpaceChange: (isFull) => void reported.push(isFull),
     },
   });
   const full = Object.assign(new Error('no room'), { code: 'ENOSPC' });
   present(tables.at('/data/member/db'), 'the store').failWrites(full);
   fill(directory.backend, 2, 3, 2);
   await expect(directory.backend.checkpoint()).rejects.toThrow('no room');
-  expect(told).toEqual([true]);
+  expect(reported).toEqual([true]);
 
   const staged = await directory.stage(fromPeerSnapshot(given(await snapshotOf(9, 5, 1))));
   await staged.activate();
-  expect(told).toEqual([true, false]);
+  expect(reported).toEqual([true, false]);
   // The old store is still tried again.
   clock.advance(DISK_FULL_RETRY_MS);
   await directory.backend.close();
-  expect(told).toEqual([true, false]);
+  expect(reported).toEqual([true, false]);
   await staged.backend.close();
   await directory.wal.close();
 });

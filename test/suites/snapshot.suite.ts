@@ -128,20 +128,20 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     await closeAll(directory);
   });
 
-  withTables('what gathers is in it, and what is not committed is waited for', async (under) => {
+  withTables('a pending batch is in it, and what is not committed is waited for', async (under) => {
     const directory = await openSmall(under);
     fill(directory.backend, 2, 9, 5);
     fill(directory.backend, 10, 11, 6);
     let isOpen = false;
-    const asked = directory.backend.snapshot().finally(() => {
+    const opening = directory.backend.snapshot().finally(() => {
       isOpen = true;
     });
     directory.backend.putRecord(12, 0, false, bytes('value 12'));
-    for (let turn = 0; turn < 5; turn++) await new Promise<void>((resolve) => setImmediate(resolve));
+    for (let tick = 0; tick < 5; tick++) await new Promise<void>((resolve) => setImmediate(resolve));
     expect(isOpen).toBe(false);
     directory.backend.putStoreMark({ ...MARK, currentRevision: 12 });
     directory.backend.commit({ index: 7, term: 1 });
-    const snapshot = await asked;
+    const snapshot = await opening;
     directory.backend.putRecord(13, 0, false, bytes('later'));
     expect(snapshot.applied.index).toBe(7);
     const staged = await directory.stage(fromPeerSnapshot(encodePeerSnapshot(snapshot)));
@@ -216,7 +216,7 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     },
   );
 
-  withTables('what is activated takes the place of the store, and the log begins anew behind it', async (under) => {
+  withTables('what is activated replaces the store, and the log restarts after it', async (under) => {
     const chunks = await sent(under);
     const directory = await openSmall(under);
     await directory.wal.append(entries(1, 60), hardState(3, 9));
@@ -276,23 +276,23 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     },
   );
 
-  withTables('one that is damaged or cut short is refused, and nothing is left of it', async (under) => {
+  withTables('one that is corrupt or truncated is rejected, and nothing is left of it', async (under) => {
     const whole = present((await sent(under))[0], 'a chunk');
     const directory = await openSmall(under);
-    const refused = async (chunks: AsyncIterable<Bytes>): Promise<void> => {
+    const rejected = async (chunks: AsyncIterable<Bytes>): Promise<void> => {
       await expect(directory.stage(fromPeerSnapshot(chunks))).rejects.toThrow(SnapshotCorruptError);
     };
     for (let part = 0; part < 12; part++) {
-      const damaged = whole.slice();
+      const corrupt = whole.slice();
       const at = Math.floor(((whole.length - 1) * part) / 11);
-      damaged[at] = (damaged[at] ?? 0) ^ 4;
-      await refused(given([damaged]));
-      await refused(given([whole.subarray(0, at)]));
+      corrupt[at] = (corrupt[at] ?? 0) ^ 4;
+      await rejected(given([corrupt]));
+      await rejected(given([whole.subarray(0, at)]));
     }
-    await refused(given([whole, Uint8Array.of(1)]));
+    await rejected(given([whole, Uint8Array.of(1)]));
     // A file is padded to whole pages.
     await (await directory.stage(fromPeerSnapshot(given([whole, Uint8Array.of(0)])))).discard();
-    await refused(given([]));
+    await rejected(given([]));
     const broken = async function* (): AsyncIterable<Bytes> {
       yield* given([whole.subarray(0, 100)]);
       throw new Error('the sender is gone');

@@ -76,7 +76,7 @@ export class MemoryTable implements OrderedTable {
     return this.#sorted;
   }
 
-  /** Puts damage behind the backend's back. */
+  /** Corrupts a row behind the backend's back. */
   tamper(key: string, value: Bytes | undefined): void {
     this.#sorted = undefined;
     apply(this.#rows, [[key, value]]);

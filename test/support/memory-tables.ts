@@ -26,7 +26,7 @@ export class MemoryTables implements Tables {
     return next;
   }
 
-  /** The table at a path, to look at and to damage; undefined if there is none. */
+  /** The table at a path, to look at and to corrupt; undefined if there is none. */
   at(path: string): MemoryTable | undefined {
     return this.#tables.get(path);
   }

@@ -11,7 +11,7 @@
  * A start reads the saved index and the records that came after it. The result must
  * have the totals that are in every batch of the store. If the index is missing, corrupt, or of another store, it is
  * built from all records. With a saved index, the other records are checked while the member serves (record-check.ts).
- * If one is corrupt, the saved index is removed, so that the next start finds the damage, too, and says what to do.
+ * If one is corrupt, the saved index is removed, so that the next start finds the corruption, too, and says what to do.
  */
 
 import { type Bytes, bytesOf, type Clock, EMPTY_BYTES, keyOf, type Logger, STEP_ITEMS } from '../../base/index.ts';
@@ -48,7 +48,7 @@ export interface SavedIndexOptions {
   readonly logger: Logger;
 }
 
-/** Ends a save that is under way. */
+/** Ends a save that is in flight. */
 class StoppedError extends Error {}
 
 export class SavedIndex {
@@ -59,7 +59,7 @@ export class SavedIndex {
   #savedOf: Store | undefined;
   #savedAt = 0;
   #saving: Promise<void> | undefined;
-  /** Deletions that were compacted since the save under way began. */
+  /** Deletions that were compacted since the save in flight began. */
   #deletions: Bytes[] = [];
   #restsUntil = 0;
   /** The store, if `load` has not read all of its records. */

@@ -3,10 +3,10 @@
  * section 5):
  *
  *     chunks arrive     written beside the store, checked, opened, indexed; the old state is served meanwhile
- *     Raft is told      it may reject if the log has caught up meanwhile; then the new state is thrown away
+ *     Raft is notified  it may reject if the log has caught up meanwhile; then the new state is discarded
  *     install           the new state is marked durably as the one to start with; then, in one step, everybody sees it,
- *                       and the watchers are set to hear what they have missed
- *     the log           begins anew behind the snapshot (raft-log.ts); after a crash the next start does this (boot.ts)
+ *                       and the watchers are sent what they have missed
+ *     the log           restarts after the snapshot (raft-log.ts); after a crash the next start does this (boot.ts)
  *
  * One at a time: a leader sends another snapshot when this one has ended.
  */
@@ -47,20 +47,20 @@ export class SnapshotInstall {
   #busy = false;
   #isApplying = false;
   #staged: Staged | undefined;
-  /** The snapshot under way has become the store. */
+  /** The snapshot in flight has become the store. */
   #isInstalled = false;
 
   constructor(options: SnapshotInstallOptions) {
     this.#options = options;
   }
 
-  /** True from when the new state is complete until it is installed or thrown away. */
+  /** True from when the new state is complete until it is installed or discarded. */
   get isApplying(): boolean {
     return this.#isApplying;
   }
 
   /**
-   * Resolves when the snapshot is installed, or not needed. Rejects if another one is under way, or if this one is
+   * Resolves when the snapshot is installed, or not needed. Rejects if another one is in flight, or if this one is
    * corrupt.
    */
   async receive(message: MessageOf<'installSnapshot'>, chunks: AsyncIterable<Bytes>): Promise<void> {

@@ -26,7 +26,7 @@ export interface AutoCompactionOptions {
   readonly compactRevision: () => number;
   /** Only the leader compacts. */
   readonly isLeader: () => boolean;
-  /** Asks for a compaction through the log. Errors are ignored: the next interval tries again. */
+  /** Proposes a compaction. Errors are ignored: the next interval tries again. */
   readonly compact: (revision: number) => void;
 }
 
@@ -43,17 +43,17 @@ export class AutoCompaction {
 
   start(): void {
     this.#notes = [this.#options.currentRevision()];
-    this.#lookLater();
+    this.#schedule();
   }
 
-  #lookLater(): void {
+  #schedule(): void {
     const { mode } = this.#options;
     const every =
       mode.mode === 'revision' ? REVISION_INTERVAL_MS : this.#intervalMs(mode.retentionMs) / NOTES_PER_INTERVAL;
     this.#timer = this.#options.clock.after(every, () => {
       if (mode.mode === 'revision') this.#compact(this.#options.currentRevision() - mode.keepRevisions);
       else this.#note(mode.retentionMs);
-      this.#lookLater();
+      this.#schedule();
     });
   }
 
@@ -82,7 +82,7 @@ export class AutoCompaction {
   }
 }
 
-/** Asks for a compaction through the log. Never rejects: the next interval tries again. */
+/** Proposes a compaction. Never rejects: the next interval tries again. */
 export async function proposeCompaction(
   proposer: Pick<Proposer, 'propose'>,
   logger: Logger,

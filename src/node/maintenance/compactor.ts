@@ -19,7 +19,7 @@ export interface CompactorOptions {
   readonly pauseMs: number;
   /** Closes the backend's batch after each step. */
   readonly commit: (job: CompactionJob) => void;
-  /** Called with how long a step has held the event loop. */
+  /** Called with how long a step has blocked the event loop. */
   readonly stepped: (milliseconds: number) => void;
   readonly finished: (revision: number, milliseconds: number) => void;
   /** The removal has failed: the member must stop. */

@@ -1,7 +1,7 @@
 /**
- * Defragments the store: returns the space of deleted records to the file system. Reads and writes go on meanwhile.
+ * Defragments the store: returns the space of deleted records to the file system. Reads and writes continue meanwhile.
  *
- * Operators ask for it (Maintenance.Defragment), and so does the quota (quota.ts). It waits for running compactions
+ * Operators request it (Maintenance.Defragment), and so does the quota (quota.ts). It waits for running compactions
  * first, because they free the space. A second request joins the one that is running.
  */
 
@@ -13,7 +13,7 @@ export interface DefragmentationOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly backend: () => DurableBackend;
-  /** Resolves when no compaction is under way. */
+  /** Resolves when no compaction is in flight. */
   readonly compacted: () => Promise<void>;
   readonly observer: Pick<NodeObserver, 'defragmented'>;
 }

@@ -8,7 +8,13 @@ import { on } from 'node:events';
 import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { type Bytes, RequestError } from '../../base/index.ts';
-import { BackendCorruptError, type SnapshotContents, type StateSnapshot, type TableShare, type TakeRecord } from '../../storage/index.ts';
+import {
+  BackendCorruptError,
+  type SnapshotContents,
+  type StateSnapshot,
+  type TableShare,
+  type TakeRecord,
+} from '../../storage/index.ts';
 import { type JobName, READ_JOBS, type ReadJobs, unpackRecords } from './read-jobs.ts';
 import type { FromThread, ThreadJob, ToThread } from './read-thread.ts';
 
@@ -39,7 +45,8 @@ export function longRead<N extends JobName>(
   options: LongReadOptions = {},
 ): AsyncIterable<ReadJobs[N]['output']> {
   const { share } = snapshot;
-  if (share === undefined || !isLarge(snapshot.contents, options.records) || !hasProgram()) return READ_JOBS[name](snapshot, input, []);
+  if (share === undefined || !isLarge(snapshot.contents, options.records) || !hasProgram())
+    return READ_JOBS[name](snapshot, input, []);
   return inThread(snapshot, share, { name, input }, options);
 }
 

@@ -1,5 +1,5 @@
 /**
- * Compares the stores of all members (--corrupt-check-time). The leader asks each one for its hash at one revision:
+ * Compares the stores of all members (--corrupt-check-time). The leader requests each one's hash at one revision:
  *
  *     revision 812, compacted at 500    n1 1f3a    n2 1f3a    n3 77c0     n3 differs from the majority
  *     revision 840, compacted at 500    n1 9b01    n2 9b01    n3 c2d7     n3 again: alarm CORRUPT of n3
@@ -21,10 +21,10 @@ import type { PeerTransport } from '../../peer/index.ts';
 import { pause } from '../../scheduler/index.ts';
 import type { Node } from '../node.ts';
 
-/** How often a member is asked that is still hashing. */
-const ASK_AGAIN_MS = 1000;
+/** The pause between requests to a member that is still hashing. */
+const POLL_MS = 1000;
 /** A member that takes longer is left out: a store of 8 GB is hashed in less. */
-const ASKED_TIMES_MAX = 600;
+const POLLS_MAX = 600;
 
 /** Stands for a member that cannot be named. */
 const NOBODY = 0n;
@@ -65,8 +65,8 @@ export class StoreComparison {
     this.#timer = undefined;
   }
 
-  /** Answers another member's question for this store's hash. */
-  answer(revision: number): Bytes {
+  /** Responds to another member's request for this store's hash. */
+  respond(revision: number): Bytes {
     return encodePeerResponse({ kind: 'hash', hash: this.#own.at(revision) });
   }
 
@@ -99,18 +99,19 @@ export class StoreComparison {
     return differing(node.memberId, new Map(hashes));
   }
 
-  /** Undefined if the member does not answer, is too far behind, or runs a version that does not know the question. */
+  /** Undefined if the member does not respond, is too far behind, or runs a version that does not know the request. */
   async #hashOf(id: bigint, revision: number): Promise<StoreHash | undefined> {
     const { clock, node, transport } = this.#options;
-    for (let asked = 0; asked < ASKED_TIMES_MAX && node.isLeader; asked++) {
-      const answer = decodePeerResponse(
+    for (let polls = 0; polls < POLLS_MAX && node.isLeader; polls++) {
+      // An unreachable member is left out. The transport logs lost connections.
+      const response = decodePeerResponse(
         id === node.memberId
-          ? this.answer(revision)
+          ? this.respond(revision)
           : await transport.ask(raftId(id), encodePeerRequest({ kind: 'hash', revision })).catch(() => REJECTION),
       );
-      if (answer.kind !== 'hash') return undefined;
-      if (answer.hash !== 'hashing') return answer.hash;
-      await pause(clock, ASK_AGAIN_MS);
+      if (response.kind !== 'hash') return undefined;
+      if (response.hash !== 'hashing') return response.hash;
+      await pause(clock, POLL_MS);
     }
     return undefined;
   }
@@ -143,8 +144,8 @@ export function differing(own: bigint, hashes: ReadonlyMap<bigint, StoreHash | u
 }
 
 /**
- * This member's hash at the revision that was last asked for. Hashing a large store takes longer than an answer may, so
- * the one who asks comes again.
+ * This member's hash at the revision that was last requested. Hashing a large store takes longer than a response may,
+ * so the leader polls.
  */
 class OwnHash {
   readonly #node: Pick<Node, 'hashKv'>;
@@ -171,7 +172,7 @@ class OwnHash {
         this.#hash = { hash, compactRevision };
       },
       (error: unknown) => {
-        // The revision may not have arrived yet: the next question tries again.
+        // The revision may not have arrived yet: the next request tries again.
         const code = error instanceof RequestError ? error.code : undefined;
         if (code === 'futureRevision') this.#revision = 0;
         else if (code !== 'compacted') this.#logger.warn('could not hash the store for a comparison', { error });

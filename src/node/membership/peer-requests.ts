@@ -9,7 +9,7 @@ import { reportOf } from './member-reports.ts';
 export interface PeerRequestOptions {
   readonly node: Node;
   readonly clock: Clock;
-  readonly comparison: Pick<StoreComparison, 'answer'>;
+  readonly comparison: Pick<StoreComparison, 'respond'>;
 }
 
 export async function handlePeerRequest(
@@ -19,6 +19,6 @@ export async function handlePeerRequest(
   const asked = decodePeerRequest(question);
   if (asked === undefined) return encodePeerResponse({ kind: 'refused' });
   if (asked.kind === 'report') return encodePeerResponse({ kind: 'report', report: reportOf(node, clock) });
-  if (asked.kind === 'hash') return comparison.answer(asked.revision);
+  if (asked.kind === 'hash') return comparison.respond(asked.revision);
   return encodePeerResponse(await node.leaseKeeper.serve(asked));
 }

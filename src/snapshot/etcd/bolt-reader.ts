@@ -25,7 +25,7 @@ import {
 /** Where the file's bytes come from. */
 export interface BoltSource {
   readonly bytes: number;
-  /** Returns `length` bytes from `at` on. The caller asks only for bytes that exist. They must not change. */
+  /** Returns `length` bytes from `at` on. The caller requests only bytes that exist. They must not change. */
   read(at: number, length: number): Bytes;
 }
 
@@ -217,7 +217,7 @@ function newestMeta(source: BoltSource): Meta | undefined {
     const second = at(first.pageBytes);
     return second !== undefined && second.transaction > first.transaction ? second : first;
   }
-  // Where the second one is, only the first would tell.
+  // Where the second one is, only the first would say.
   for (let pageBytes = PAGE_BYTES_MIN; pageBytes <= PAGE_BYTES_MAX; pageBytes *= 2) {
     const second = at(pageBytes);
     if (second?.pageBytes === pageBytes) return second;

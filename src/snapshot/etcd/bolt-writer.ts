@@ -27,9 +27,9 @@ import {
   writeUint64,
 } from './bolt-page.ts';
 
-/** Pages are returned in pieces of this size, or of one larger leaf. */
+/** Pages are returned in chunks of this size, or of one larger leaf. */
 const CHUNK_BYTES: number = 256 * PAGE_BYTES;
-/** A leaf ends with the row that makes it this long. Most often four of them fill a piece then. */
+/** A leaf ends with the row that makes it this long. Most often four of them fill a chunk then. */
 const LEAF_BYTES: number = 60 * PAGE_BYTES;
 
 /** A written page and its first key. */
@@ -55,10 +55,10 @@ interface Bucket {
 }
 
 export class BoltWriter {
-  #piece: Bytes = new Uint8Array(CHUNK_BYTES);
-  #view: DataView = new DataView(this.#piece.buffer);
+  #chunk: Bytes = new Uint8Array(CHUNK_BYTES);
+  #view: DataView = new DataView(this.#chunk.buffer);
   #used = 0;
-  #pieces: Bytes[] = [];
+  #chunks: Bytes[] = [];
   #nextPage = 2;
 
   readonly #spare: Bytes[];
@@ -75,7 +75,7 @@ export class BoltWriter {
   #levels: Level[] = [];
 
   /**
-   * `counting`: nothing is written. Otherwise the size of the file, if it was counted. `spare` has the memory of pieces
+   * `counting`: nothing is written. Otherwise the size of the file, if it was counted. `spare` has the memory of chunks
    * that are not needed any more, and may get more of it at any time.
    */
   constructor(bytes?: 'counting' | number, spare: Bytes[] = []) {
@@ -95,7 +95,7 @@ export class BoltWriter {
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, 'a key has the length that bbolt allows');
     if (this.#rows === 0) this.#firstKey = new Uint8Array(key);
     if (!this.#isCounting) {
-      this.#makeRoom(this.#dataBytes + key.length + to - from);
+      this.#ensureCapacity(this.#dataBytes + key.length + to - from);
       copyBytes(key, 0, key.length, this.#data, this.#dataBytes);
       copyBytes(value, from, to, this.#data, this.#dataBytes + key.length);
     }
@@ -104,8 +104,8 @@ export class BoltWriter {
   }
 
   /**
-   * When counting: makes room for rows that are not given, with keys as long as this one and so many bytes in all their
-   * values together. They have the bucket for themselves.
+   * When counting: reserves pages for rows that are not given, with keys as long as this one and so many bytes in all
+   * their values together. They have the bucket for themselves.
    */
   reserve(key: Bytes, rows: number, valueBytes: number): void {
     const bytes = rows * (ELEMENT_BYTES + key.length) + valueBytes;
@@ -117,9 +117,9 @@ export class BoltWriter {
 
   /** The pages written since the last call. */
   finished(): readonly Bytes[] {
-    const pieces = this.#pieces;
-    this.#pieces = [];
-    return pieces;
+    const chunks = this.#chunks;
+    this.#chunks = [];
+    return chunks;
   }
 
   /** Ends the file. Returns the remaining pages, which can be read once, and pages 0 and 1. */
@@ -136,7 +136,7 @@ export class BoltWriter {
   }
 
   *#lastPages(root: number): Iterable<Bytes> {
-    this.#endPiece(0);
+    this.#endChunk(0);
     yield* this.finished();
     for (let free = root - this.#nextPage; free > 0; free -= CHUNK_BYTES / PAGE_BYTES) {
       yield new Uint8Array(Math.min(CHUNK_BYTES, free * PAGE_BYTES));
@@ -150,7 +150,7 @@ export class BoltWriter {
     }
     assert(this.#leafBytes <= PAGE_BYTES, 'the names of the buckets fit into a page');
     this.#writeLeaf(IS_BUCKET);
-    this.#endPiece(0);
+    this.#endChunk(0);
     yield* this.finished();
   }
 
@@ -161,7 +161,7 @@ export class BoltWriter {
     this.#dataBytes += keyBytes + valueBytes;
   }
 
-  #makeRoom(end: number): void {
+  #ensureCapacity(end: number): void {
     if (end > this.#data.length) this.#data = grown(this.#data, 2 * end);
   }
 
@@ -198,7 +198,7 @@ export class BoltWriter {
     const length = this.#rows;
     let element = at;
     let data = element + length * ELEMENT_BYTES;
-    this.#piece.set(this.#data.subarray(0, this.#dataBytes), data);
+    this.#chunk.set(this.#data.subarray(0, this.#dataBytes), data);
     for (let i = 0; i < length; i++) {
       const keyBytes = this.#lengths[2 * i] as number;
       const valueBytes = this.#lengths[2 * i + 1] as number;
@@ -253,33 +253,33 @@ export class BoltWriter {
       this.#view.setUint32(element, data - element, true);
       this.#view.setUint32(element + 4, key.length, true);
       writeUint64(this.#view, element + 8, page);
-      this.#piece.set(key, data);
+      this.#chunk.set(key, data);
       data += key.length;
       element += ELEMENT_BYTES;
     }
     return number;
   }
 
-  /** Reserves a page of this size and writes its header. Returns its offset in the piece. */
+  /** Reserves a page of this size and writes its header. Returns its offset in the chunk. */
   #beginPage(kind: number, count: number, bytes: number): number {
     const pages = Math.ceil(bytes / PAGE_BYTES);
     const number = this.#nextPage;
     this.#nextPage += pages;
     if (this.#isCounting) return 0;
-    if (this.#used + pages * PAGE_BYTES > this.#piece.length) this.#endPiece(pages * PAGE_BYTES);
+    if (this.#used + pages * PAGE_BYTES > this.#chunk.length) this.#endChunk(pages * PAGE_BYTES);
     const at = this.#used;
     this.#used += pages * PAGE_BYTES;
-    this.#piece.fill(0, at + bytes, this.#used);
+    this.#chunk.fill(0, at + bytes, this.#used);
     writePageHead(this.#view, at, { number, kind, count, overflow: pages - 1 });
     return at;
   }
 
-  #endPiece(bytesNext: number): void {
-    if (this.#used > 0) this.#pieces.push(this.#piece.subarray(0, this.#used));
+  #endChunk(bytesNext: number): void {
+    if (this.#used > 0) this.#chunks.push(this.#chunk.subarray(0, this.#used));
     const length = Math.max(CHUNK_BYTES, bytesNext);
     const spare = this.#spare.pop();
-    this.#piece = spare?.length === length ? spare : new Uint8Array(length);
-    this.#view = new DataView(this.#piece.buffer);
+    this.#chunk = spare?.length === length ? spare : new Uint8Array(length);
+    this.#view = new DataView(this.#chunk.buffer);
     this.#used = 0;
   }
 }

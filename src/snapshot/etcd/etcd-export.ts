@@ -3,7 +3,7 @@
  * snapshot restore`. The file has the history, leases, users, roles and alarms. It has neither members nor a version:
  * restoring fills these in.
  *
- *     pages 0 and 1     the number of pages, and the place of the root page: known when all pages are made
+ *     pages 0 and 1     the number of pages, and the number of the root page: known when all pages are made
  *     page 2 …          records in order of their revisions, then the rest
  *     free pages        as many as were reserved and not needed; etcd uses them later
  *     the root page
@@ -37,7 +37,7 @@ export interface SavedSnapshot {
   readonly bytes: number;
   /**
    * The file in chunks; the last is the SHA-256 of the others. Can be read once. A chunk is valid until the next one is
-   * asked for. Throws if the snapshot is closed.
+   * requested. Throws if the snapshot is closed.
    */
   readonly chunks: AsyncIterable<Bytes>;
   /** Frees the snapshot. May be called more than once. */
@@ -54,9 +54,9 @@ export async function saveForEtcd(snapshot: RecordSource, spare: Bytes[] = []): 
     async function* chunks(): AsyncIterable<Bytes> {
       const hash = createHash('sha256').update(head);
       yield head;
-      for await (const piece of pages(snapshot, bytes, spare)) {
-        hash.update(piece);
-        yield piece;
+      for await (const chunk of pages(snapshot, bytes, spare)) {
+        hash.update(chunk);
+        yield chunk;
       }
       yield new Uint8Array(hash.digest());
     }
@@ -81,7 +81,7 @@ async function counted(snapshot: RecordSource): Promise<{ readonly bytes: number
   return writer.end();
 }
 
-/** The pages from 2 on, in pieces. */
+/** The pages from 2 on, in chunks. */
 async function* pages(snapshot: RecordSource, bytes: number, spare: Bytes[]): AsyncIterable<Bytes> {
   const writer = new BoltWriter(bytes, spare);
   for (const bucket of ETCD_BUCKETS) {

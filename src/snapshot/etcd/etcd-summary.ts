@@ -31,10 +31,10 @@ export function summarizeEtcd(file: BoltReader): EtcdSummary {
     crc = quickCrc32c(bytesOf(name), crc);
     for (const [key, value] of name === 'meta' ? meta : file.rows(name)) {
       crc = quickCrc32c(value, quickCrc32c(key, crc));
-      const place = name === 'key' ? decodeRevisionKey(key) : undefined;
-      if (place === undefined) continue;
-      revision = place.main;
-      keys.add(place.main <= finished, place.tombstone, value);
+      const position = name === 'key' ? decodeRevisionKey(key) : undefined;
+      if (position === undefined) continue;
+      revision = position.main;
+      keys.add(position.main <= finished, position.tombstone, value);
     }
   }
   const version = Buffer.from(metaOf('storageVersion') ?? EMPTY_BYTES).toString('latin1');

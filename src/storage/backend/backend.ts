@@ -2,7 +2,7 @@
  * The applied state of one member on disk: the store's records, the applied index, and the small state of the machine.
  *
  * It is written without sync, in batches. Each batch holds the state after some entry of the log. A crash may lose the
- * newest batches, never half of one, and the entries are applied again from the log. checkpoint() tells which entries
+ * newest batches, never half of one, and the entries are applied again from the log. checkpoint() returns which entries
  * are no longer needed for that.
  */
 
@@ -151,13 +151,13 @@ export interface BackendOptions {
    * fails.
    */
   readonly onFailure: (error: Error) => void;
-  /** Called when the disk has no room for a batch, and when the batch was written after all. */
+  /** Called when the disk has no space for a batch, and when the batch was written after all. */
   readonly onSpaceChange?: (isFull: boolean) => void;
-  /** Told how long each batch took to write. */
+  /** Called with how long each batch took to write. */
   readonly onCommit?: (seconds: number) => void;
-  /** Told how long each snapshot was open. */
+  /** Called with how long each snapshot was open. */
   readonly onSnapshot?: (seconds: number) => void;
-  /** Told how long the sync of each snapshot that was received took. */
+  /** Called with how long the sync of each snapshot that was received took. */
   readonly onStagedSync?: (seconds: number) => void;
   /** How much the cache of encoded records may hold. */
   readonly cacheBytes?: number;
@@ -171,7 +171,7 @@ export interface BackendOptions {
   readonly batchIntervalMs?: number;
 }
 
-/** The store on disk is not what was written. Nothing was changed; the member must not go on with it. */
+/** The store on disk is not what was written. Nothing was changed; the member must not continue with it. */
 export class BackendCorruptError extends Error {
   override readonly name = 'BackendCorruptError';
   readonly path: string;
@@ -191,7 +191,7 @@ export class BackendCorruptError extends Error {
 
 /**
  * A batch could not be written. Nothing is lost, because the log has the entries. If the disk was full, the table is
- * reopened when there is room; every other error ends the backend.
+ * reopened when there is free space; every other error ends the backend.
  */
 export class BackendFailedError extends Error {
   override readonly name = 'BackendFailedError';

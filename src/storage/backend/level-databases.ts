@@ -8,7 +8,7 @@ import type { OrderedTable, Tables } from './ordered-table.ts';
 export class LevelDatabases implements Tables {
   readonly #cut: ((rest: LevelLogRest) => void) | undefined;
 
-  /** `cut` is told what was cut off LevelDB's logs (level-log.ts). */
+  /** `cut` is called with what was truncated from LevelDB's logs (level-log.ts). */
   constructor(cut?: (rest: LevelLogRest) => void) {
     this.#cut = cut;
   }

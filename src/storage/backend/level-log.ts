@@ -4,11 +4,11 @@
  * LevelDB does not sync its logs. So a power failure may take any part of them, also from the middle, or the end of one
  * log but not the next. When LevelDB opens, it replays what it can read, skips the rest without a word, and deletes the
  * logs. Rows would then be missing for good. Yet nothing need be lost: what is in these logs is in the write-ahead log,
- * too. So each log is cut behind the last batch before which nothing is missing. LevelDB then opens as it was after
- * that batch, and the rest is applied again.
+ * too. So each log is truncated after the last batch before which nothing is missing. LevelDB then opens as it was
+ * after that batch, and the rest is applied again.
  *
- *     000004.log    batches 1..7  8..9  -        the end is lost: cut behind 9
- *     000006.log    batches 12..14  15           12 does not follow: cut from the beginning
+ *     000004.log    batches 1..7  8..9  -        the end is lost: truncated after 9
+ *     000006.log    batches 12..14  15           12 does not follow: truncated to nothing
  *
  * The format (LevelDB's doc/log_format.md): blocks of 32 KiB, in them fragments of records:
  *
@@ -40,7 +40,7 @@ export interface LevelLogRest {
   readonly bytes: number;
 }
 
-/** Finds what must be cut off the logs in a LevelDB directory. Changes nothing. */
+/** Finds what must be truncated from the logs in a LevelDB directory. Changes nothing. */
 export async function restsOfLevelLogs(directory: string): Promise<readonly LevelLogRest[]> {
   try {
     return await restsIn(directory);

@@ -14,8 +14,8 @@
  *     snapshot mark of the log <= applied index of the store <= last index of the log
  *
  * must hold. If it does not, files were removed or came from elsewhere. There is one exception: a crash after a
- * snapshot replaced the store and before the log was told. Then the log is behind, or has other entries at the same
- * places, which were never committed. It must begin anew behind the snapshot: `installedAhead`.
+ * snapshot replaced the store and before the log was reset. Then the log is behind, or has other entries at the same
+ * indexes, which were never committed. It must restart after the snapshot: `installedAhead`.
  */
 
 import type { WalMetadata } from '../../codec/index.ts';
@@ -44,7 +44,7 @@ export interface DataDirectoryOptions {
   /** For a new log. An existing one keeps its own. */
   readonly metadata: WalMetadata;
   readonly wal?: WalOptions;
-  /** Must refuse to open a table that another process has open. */
+  /** Must not open a table that another process has open. */
   readonly tables: Tables;
   readonly backend: BackendOptions;
   /** A snapshot will be restored into the new directory. It cannot be opened again before `restored` is called. */
@@ -157,13 +157,13 @@ async function openLog(
   const log = await writable(directory, () => Wal.open(disk, directory, options.wal));
   const { index } = log.snapshotMark;
   // Nothing was applied to such a store, because the log did not know of it.
-  const isUntold = store.installed !== undefined && index < store.installed.index;
-  if (isUntold && applied === store.installed.index) return { ...log, installedAhead: true };
-  if (!isUntold && applied <= log.wal.lastIndex && applied >= index) return { ...log, installedAhead: false };
+  const isLogBehind = store.installed !== undefined && index < store.installed.index;
+  if (isLogBehind && applied === store.installed.index) return { ...log, installedAhead: true };
+  if (!isLogBehind && applied <= log.wal.lastIndex && applied >= index) return { ...log, installedAhead: false };
 
   await log.wal.close();
   if (applied < Math.max(index, store.installed?.index ?? 0)) {
-    const reason = `it ends with entry ${applied}, but ${isUntold ? 'began with' : 'the log begins after'} entry ${isUntold ? store.installed.index : index}`;
+    const reason = `it ends with entry ${applied}, but ${isLogBehind ? 'began with' : 'the log begins after'} entry ${isLogBehind ? store.installed.index : index}`;
     throw new BackendCorruptError(store.path, reason);
   }
   throw new WalCorruptError(

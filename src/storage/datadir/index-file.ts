@@ -6,7 +6,7 @@
  *     length, CRC | "watchraft index 2\n"      length, CRC | block      length, CRC | block      ...
  *
  * Each CRC continues the one before, so a missing or misplaced block is noticed. The store keeps the CRC of the last
- * block. It tells where the index ends, and that it belongs to this store. Blocks can be added. A crash may leave
+ * block. It says where the index ends, and that it belongs to this store. Blocks can be added. A crash may leave
  * blocks after the last one that the store knows of; they are ignored.
  */
 
@@ -127,7 +127,7 @@ export class IndexFile {
 
 class FrameWriter {
   readonly file: DiskFile;
-  #piece = new Uint8Array(0);
+  #chunk = new Uint8Array(0);
   #used = 0;
   #position: number;
   crc: number;
@@ -145,10 +145,10 @@ class FrameWriter {
   }
 
   add(payload: Bytes): void {
-    if (this.#piece.length === 0) this.#piece = new Uint8Array(CHUNK_BYTES);
+    if (this.#chunk.length === 0) this.#chunk = new Uint8Array(CHUNK_BYTES);
     if (this.#used + HEAD_BYTES + payload.length > CHUNK_BYTES) this.flush();
     this.crc = quickCrc32c(payload, this.crc);
-    const head = new DataView(this.#piece.buffer, this.#used, HEAD_BYTES);
+    const head = new DataView(this.#chunk.buffer, this.#used, HEAD_BYTES);
     head.setUint32(0, payload.length, true);
     head.setUint32(4, this.crc, true);
     this.#used += HEAD_BYTES;
@@ -157,7 +157,7 @@ class FrameWriter {
       this.file.write(payload, this.#position);
       this.#position += payload.length;
     } else {
-      this.#piece.set(payload, this.#used);
+      this.#chunk.set(payload, this.#used);
       this.#used += payload.length;
     }
   }
@@ -170,7 +170,7 @@ class FrameWriter {
   /** Writes the collected frames. */
   flush(): void {
     this.isSynced = false;
-    this.file.write(this.#piece.subarray(0, this.#used), this.#position);
+    this.file.write(this.#chunk.subarray(0, this.#used), this.#position);
     this.#position += this.#used;
     this.#used = 0;
   }
@@ -178,7 +178,7 @@ class FrameWriter {
 
 class FrameReader {
   readonly #file: DiskFile;
-  #piece: Bytes = new Uint8Array(CHUNK_BYTES);
+  #chunk: Bytes = new Uint8Array(CHUNK_BYTES);
   #from = 0;
   #to = 0;
   #position = 0;
@@ -196,12 +196,12 @@ class FrameReader {
   /** The next payload, a view that is valid until the next call. */
   async next(): Promise<Bytes> {
     if (this.#to - this.#from < HEAD_BYTES) await this.#fill(HEAD_BYTES);
-    const head = new DataView(this.#piece.buffer, this.#from, HEAD_BYTES);
+    const head = new DataView(this.#chunk.buffer, this.#from, HEAD_BYTES);
     const length = head.getUint32(0, true);
     const crc = head.getUint32(4, true);
     if (length > BLOCK_BYTES_MAX) throw new IndexFileCorruptError('a block is too long');
     if (this.#to - this.#from < HEAD_BYTES + length) await this.#fill(HEAD_BYTES + length);
-    const payload = this.#piece.subarray(this.#from + HEAD_BYTES, this.#from + HEAD_BYTES + length);
+    const payload = this.#chunk.subarray(this.#from + HEAD_BYTES, this.#from + HEAD_BYTES + length);
     this.crc = quickCrc32c(payload, this.crc);
     if (this.crc !== crc) throw new IndexFileCorruptError('a block is not as it was written');
     this.#from += HEAD_BYTES + length;
@@ -210,13 +210,13 @@ class FrameReader {
 
   /** Reads until `bytes` bytes are available. */
   async #fill(bytes: number): Promise<void> {
-    const rest = this.#piece.subarray(this.#from, this.#to);
-    const piece = bytes > this.#piece.length ? new Uint8Array(bytes) : this.#piece;
-    piece.set(rest);
-    this.#piece = piece;
+    const rest = this.#chunk.subarray(this.#from, this.#to);
+    const chunk = bytes > this.#chunk.length ? new Uint8Array(bytes) : this.#chunk;
+    chunk.set(rest);
+    this.#chunk = chunk;
     this.#from = 0;
     this.#to = rest.length;
-    const read = await this.#file.read(piece.subarray(this.#to), this.#position);
+    const read = await this.#file.read(chunk.subarray(this.#to), this.#position);
     this.#position += read;
     this.#to += read;
     if (this.#to < bytes) throw new IndexFileCorruptError('its end is missing');

@@ -1,12 +1,12 @@
 /**
- * Replaces a missing or corrupt store by the state of another member. The log must be undamaged:
+ * Replaces a missing or corrupt store by the state of another member. The log must be intact:
  *
  *     log       mark 100, entries 101..250     its term, its vote and its entries stay: other members count on them
  *     store     corrupt
  *     state     from another member, after entry 240 (applied, so committed)
  *
- *     the log has the same entry 240              ->  the log is marked at 240, and this member goes on from there
- *     the log ends before, or has another one     ->  at the next start the log begins anew behind the state, as after
+ *     the log has the same entry 240              ->  the log is marked at 240, and this member continues from there
+ *     the log ends before, or has another one     ->  at the next start the log restarts after the state, as after
  *                                                     a crash during a snapshot (data-directory.ts, installedAhead)
  *
  * A member with a corrupt log must leave its cluster: nobody knows what it has promised in the lost entries.
@@ -41,7 +41,7 @@ export async function replaceStore(
   await upgradeFormat(disk, `${path}/member`, MEMBER_OWNER);
   const log = await Wal.open(disk, options.walPath ?? `${path}/member/wal`, options.wal);
   try {
-    const store = await StoreDirectory.besideDamaged({ disk, tables, member: `${path}/member`, backend });
+    const store = await StoreDirectory.besideCorrupt({ disk, tables, member: `${path}/member`, backend });
     const staged = await store.stage(fetch(log.metadata));
     try {
       return await install(log, staged, confState);

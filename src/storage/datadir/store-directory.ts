@@ -12,7 +12,7 @@
  *
  *     stage        db-4 is written      DB says db-3     after a crash: db-3; db-4 is removed
  *     activate                          DB says db-4     after a crash: db-4; db-3 is removed
- *     the log begins anew behind the snapshot (wal.ts, resetTo)
+ *     the log restarts after the snapshot (wal.ts, resetTo)
  *     remove       db-3 is removed
  *
  * Between the last two steps the log does not know the snapshot. The position in DB shows that such a store is rightly
@@ -70,7 +70,7 @@ export class StoreDirectory {
   /** The highest number seen in a directory's name. */
   #number = 0;
   readonly #staged = new Set<string>();
-  /** Stores that the disk has no room for. */
+  /** Stores that the disk has no space for. */
   readonly #full = new Set<string>();
   #activating: Promise<void> = Promise.resolve();
 
@@ -99,7 +99,7 @@ export class StoreDirectory {
   }
 
   /** For staging a store beside a missing or corrupt one, which must not be opened. Changes nothing. */
-  static async besideDamaged(options: StoreDirectoryOptions): Promise<StoreDirectory> {
+  static async besideCorrupt(options: StoreDirectoryOptions): Promise<StoreDirectory> {
     const directory = new StoreDirectory(options, FIRST, undefined);
     const names = await options.tables.list(options.member);
     directory.#number = Math.max(0, ...names.map((name) => numberOf(name) ?? 0));
@@ -167,7 +167,7 @@ export class StoreDirectory {
         },
       };
     } catch (error) {
-      // The first error tells more than one of the cleanup. The next start removes what is left.
+      // The first error says more than one from the cleanup. The next start removes what is left.
       await Promise.allSettled([this.#remove(name)]);
       throw error;
     }
