@@ -109,7 +109,7 @@ export class Chaos {
     await using client = connect({ endpoints: cluster.endpoints, tls: cluster.tls, deadlineMs: ANSWER_WITHIN_MS });
     const { revision: first } = await client.get('\0');
     const members = cluster.members.map(({ name }, i) => ({ name, endpoint: cluster.endpoints[i] ?? '' }));
-    const servers = [...members, ...replicas.places];
+    const servers = [...members, ...replicas.addresses];
     const { seed, rate, minutes, size, progress, failpoints, repair } = this.#options;
     const planned = planFaults(seed, size, minutes * 60_000, failpoints);
     const schedule = repair ? withRejoins(planned, seed) : planned;

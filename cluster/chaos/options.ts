@@ -42,7 +42,7 @@ export const USAGE = `npm run chaos -- [flags]
   --server COMMAND  the server, any with etcd's flags, started directly (node dist/cli/main.js)
   --rate N          operations a second that are tried (300)
   --members N       3 or more (3)
-  --replicas N      replicas in front of them, which are killed now and then (0; not with --tls)
+  --replicas N      replicas in front of them, every other with --prefix, killed now and then (0; not with --tls)
   --port N          ports from N on, two a member (24700)
   --without-progress  watchers send no progress requests (etcd before 3.4.25 answers them too early)
   --tls             mutual TLS on both ports of every member

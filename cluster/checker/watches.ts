@@ -70,9 +70,11 @@ function checkGaps(notified: Told, compactedThrough: number, findings: Findings)
   }
 }
 
-/** After a progress notification, no event at or below its revision may arrive. */
+/** After a progress notification no event at or below its revision may arrive, and it is never below an earlier event. */
 function checkProgress(notified: Told, findings: Findings): void {
   for (const { after, revision } of notified.progress) {
+    const reached = notified.revisions[after - 1] ?? 0;
+    if (revision < reached) findings.add(`got progress to revision ${revision} after an event of revision ${reached}`);
     const next = notified.revisions[after];
     if (next !== undefined && next <= revision) {
       findings.add(`was told that all up to revision ${revision} had come, and then of revision ${next}`);

@@ -41,7 +41,7 @@ const COMPACT_BEHIND_CLOSE = 50;
 const COMPACT_BEHIND_FAR = 4_000;
 const COMPACT_WITHIN_MS = 2_000;
 
-const PROGRESS_EVERY_MS = 1_000;
+const PROGRESS_EVERY_MS = 100;
 const LOOK_EVERY_MS = 100;
 /** Long after the longest TTL. */
 const LEASES_END_WITHIN_MS = 30_000;
@@ -74,10 +74,14 @@ export class Workload {
     });
     const from = options.revision + 1;
     this.followers = [
-      ...options.members.flatMap(({ name }, i) =>
-        plansOf(name, i, from).map((plan) => this.#follower(plan, this.#clients[i] ?? this.#roaming)),
-      ),
-      this.#follower({ ...WHOLE, name: 'anywhere: all', from }, this.#roaming),
+      ...options.members.flatMap(({ name }, i) => {
+        const client = this.#clients[i] ?? this.#roaming;
+        // The watchers of slots share a stream. At a replica with --prefix, some of them are local and some forwarded.
+        const shared = client.watchStream();
+        const streamOf = ({ prefix }: FollowerPlan) => (prefix === PREFIX ? client.watchStream() : shared);
+        return plansOf(name, i, from).map((plan) => new Follower(plan, streamOf(plan), this.log));
+      }),
+      new Follower({ ...WHOLE, name: 'anywhere: all', from }, this.#roaming.watchStream(), this.log),
     ];
   }
 
@@ -161,10 +165,6 @@ export class Workload {
   close(): void {
     for (const client of this.#clients) client.close();
     this.#roaming.close();
-  }
-
-  #follower(plan: FollowerPlan, client: Client): Follower {
-    return new Follower(plan, client.watchStream(), this.log);
   }
 
   async #work(number: number, prng: Prng): Promise<void> {

@@ -86,7 +86,7 @@ test('the clock', () => {
   expect([0, 999, 60_000, 3_599_990].map(clock)).toEqual([' 0:00.0', ' 0:00.9', ' 1:00.0', '59:59.9']);
 });
 
-test('a short run on three members of this project and a replica passes, and says so', () =>
+test('a short run on three members of this project and a replica with --prefix passes, and says so', () =>
   withTemporaryDirectory(async (directory) => {
     // Seed 43 draws that all members are killed once.
     const reportFile = join(directory, 'chaos.md');

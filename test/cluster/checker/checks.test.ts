@@ -228,11 +228,12 @@ describe('watches', () => {
     expect(texts(checkWatches([twice], log, 5, 5))).toEqual([]);
   });
 
-  test('progress that is ahead of events', () => {
+  test('progress that is ahead of events, or behind them', () => {
     const told = (after: number, revision: number): ReturnType<typeof toldOf> =>
       toldOf(log, [2, 3, 4, 5], { progress: [{ after, revision }] });
     expect(judged(told(2, 3))).toEqual([]);
     expect(judged(told(4, 9))).toEqual([]);
+    expect(judged(told(3, 3))).toEqual(['w: got progress to revision 3 after an event of revision 4']);
     expect(judged(told(2, 4))).toEqual(['w: was told that all up to revision 4 had come, and then of revision 4']);
   });
 
