@@ -128,6 +128,16 @@ test.each([false, true])('the whole stream gets progress if both sides agree (ev
   expect(await received()).toEqual(between ? ['1 progress 5'] : ['1 progress 5', 'all progress 5']);
 });
 
+test("without local watchers, the stream's progress is the upstream's", async () => {
+  const { create, send, respond, received, requests } = await setup();
+  create('remote');
+  send({ progress_request: {} });
+  expect([await received(), requests]).toEqual([['1 created'], ['create from 6', 'progress']]);
+  respond({ watch_id: 100, created: true });
+  respond({ watch_id: -1 }, 9);
+  expect(await received()).toEqual(['all progress 9']);
+});
+
 test('a watcher from before the base moves to the copy with its first event after it', async () => {
   const { create, respond, events, put, received, requests, closed, send } = await setup();
   create('local', { start_revision: 3 });

@@ -8,7 +8,7 @@
  *
  * The upstream and the copy are rarely at the same revision, and a progress notification must not be below an event
  * that a watcher has received. So each side's progress goes to its own watchers, one by one. The notification for the
- * whole stream follows only if both sides are at the same revision.
+ * whole stream follows only if both sides are at the same revision. Without local watchers it is the upstream's.
  */
 
 import { type Bytes, type KeyRange, present } from '../../base/index.ts';
@@ -193,13 +193,10 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
 
   /** No watcher moves because of this: etcd before 3.4.25 and 3.5.8 may send it ahead of events. */
   #upstreamProgress(bytes: Bytes, revision: number): void {
-    let notified = 0;
-    for (const watcher of this.#upstream?.created ?? []) {
-      if (revision < watcher.next - 1) continue;
-      this.#split.sendToClient(withWatchId(bytes, watcher.id));
-      notified++;
-    }
-    if (notified === this.#byId.size) this.#progressed('upstream', bytes, revision);
+    const due = [...(this.#upstream?.created ?? [])].filter(({ next }) => revision >= next - 1);
+    if (due.length === this.#split.ids.size && this.#moving.size === 0) return this.#send(bytes);
+    for (const { id } of due) this.#split.sendToClient(withWatchId(bytes, id));
+    return due.length === this.#byId.size ? this.#progressed('upstream', bytes, revision) : undefined;
   }
 
   #progressed(side: Side, bytes: Bytes, revision: number): void {
