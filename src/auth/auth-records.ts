@@ -9,7 +9,7 @@
 
 import { type Bytes, decodeJson, encodeJson, type Steps } from '../base/index.ts';
 import type { Permission } from './permission.ts';
-import { placeIn } from './place-in.ts';
+import { lowerBound } from './lower-bound.ts';
 
 export interface User {
   readonly name: string;
@@ -110,7 +110,7 @@ export class AuthRecords<T extends { readonly name: string }> {
   }
 
   #placeOf(name: string): number {
-    return placeIn(this.#names, (other) => (other < name ? -1 : 1));
+    return lowerBound(this.#names, (other) => (other < name ? -1 : 1));
   }
 
   #change(name: string, change: (records: Map<string, T>) => void): void {

@@ -31,13 +31,13 @@ import {
   type Permission,
   rangeOfPermission,
 } from './permission.ts';
-import { placeIn } from './place-in.ts';
+import { lowerBound } from './lower-bound.ts';
 import type { AuthRequest, AuthUserAddRequest } from './request.ts';
 
 export const ROOT_USER = 'root';
 export const ROOT_ROLE = 'root';
 
-/** With more users, a change that may concern all of them is carried out in steps. */
+/** With more users, a change that may concern all of them is applied in steps. */
 export const USERS_AT_ONCE_MAX = 1000;
 
 type PermissionRange = Pick<Permission, 'key' | 'rangeEnd'>;
@@ -54,7 +54,7 @@ export class AuthStore {
   readonly #roles: AuthRecords<Role>;
   #enabled: boolean;
   #revision: number;
-  /** What a user may do, computed from its roles and kept until anything changes. One entry a user at most. */
+  /** What a user may do, computed from its roles and kept until anything changes. At most one entry per user. */
   readonly #permitted = new Map<string, Permitted>();
 
   /** The backend must have been loaded. */
@@ -98,7 +98,7 @@ export class AuthStore {
 
   // ---- Permissions. Each check throws a RequestError or does nothing. ----
 
-  /** The caller with the present revision, as if it had just been identified. */
+  /** The caller with the current revision, as if it had just been identified. */
   callerNamed(username: string): Caller {
     return this.#enabled ? { username, authRevision: this.#revision } : NOBODY;
   }
@@ -154,7 +154,7 @@ export class AuthStore {
     if (authRevision !== 0 && authRevision !== this.#revision) throw new RequestError('oldAuthRevision');
   }
 
-  /** Whether the user may do this at the present revision. True if auth is off. */
+  /** Whether the user may do this at the current revision. True if auth is off. */
   allows(username: string, access: Access, range: KeyRange): boolean {
     if (!this.#enabled) return true;
     const permitted = this.#permittedTo(username);
@@ -189,7 +189,7 @@ export class AuthStore {
   // ---- Changes ----
 
   /**
-   * Carries out a request of the log. Throws RequestError, and then nothing has changed. The caller's permission is
+   * Applies a request from the log. Throws RequestError, and then nothing has changed. The caller's permission is
    * checked elsewhere.
    */
   apply(request: AuthRequest): void {
@@ -223,7 +223,7 @@ export class AuthStore {
     }
   }
 
-  /** Whether the request should be carried out in steps. */
+  /** Whether the request should be applied in steps. */
   isLong(request: AuthRequest): boolean {
     return request.kind === 'authRoleDelete' && this.#users.size > USERS_AT_ONCE_MAX;
   }
@@ -276,7 +276,7 @@ export class AuthStore {
     this.#changed();
   }
 
-  /** Role root can be granted without existing: it permits everything, whatever its record says. */
+  /** Role root can be granted without existing: it allows everything, whatever its record says. */
   #grantRole(name: string, role: string): void {
     const user = this.#user(name);
     if (role !== ROOT_ROLE) this.#role(role);
@@ -315,10 +315,10 @@ export class AuthStore {
     if (permission === undefined) throw new RequestError('permissionNotGiven');
     if (!isMeaningful(permission)) throw new RequestError('invalidAuthManagement');
     const { permissions } = this.#role(name);
-    const place = placeIn(permissions, (other) => comparePermissions(other, permission));
-    const present = permissions[place];
-    const isThere = present !== undefined && comparePermissions(present, permission) === 0;
-    this.#roles.put({ name, permissions: permissions.toSpliced(place, isThere ? 1 : 0, permission) });
+    const index = lowerBound(permissions, (other) => comparePermissions(other, permission));
+    const existing = permissions[index];
+    const isThere = existing !== undefined && comparePermissions(existing, permission) === 0;
+    this.#roles.put({ name, permissions: permissions.toSpliced(index, isThere ? 1 : 0, permission) });
     this.#changed();
   }
 

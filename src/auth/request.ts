@@ -5,7 +5,7 @@ import type { Permission } from './permission.ts';
 export type AuthRequest =
   | { readonly kind: 'authEnable' }
   | { readonly kind: 'authDisable' }
-  /** The password was right. From here on the token stands for the user. */
+  /** The password was correct. From here on the token stands for the user. */
   | { readonly kind: 'authenticate'; readonly name: string; readonly token: string }
   | AuthUserAddRequest
   | { readonly kind: 'authUserDelete'; readonly name: string }
@@ -26,7 +26,7 @@ export interface AuthUserAddRequest {
   readonly name: string;
   /** A bcrypt hash in its usual form, '$2a$10$...'. */
   readonly passwordHash: string;
-  /** The user can sign in by a client certificate only. */
+  /** The user can authenticate with a client certificate only. */
   readonly noPassword: boolean;
 }
 

@@ -21,24 +21,24 @@ export const REPLICA_USAGE = `Usage:
 
 Upstream:
   --upstream ''
-    URLs of the cluster's members, with commas between them.
+    URLs of the cluster's members, separated by commas.
   --prefix '' (may be given several times)
-    Copy only keys that begin so. Calls for others are forwarded.
+    Copy only keys with this prefix. Calls for others are forwarded.
   --copy-history 'false'
     Copy the cluster's history since its last compaction, too. That slows down
     writes at an etcd while it lasts. Without it, calls for older revisions are
     forwarded.
   --upstream-user ''
-    Whom the replica signs in as, 'name' or 'name:password'. Needed where auth
-    is on; the user must be allowed to read all keys, also with --prefix.
+    The replica's user, 'name' or 'name:password'. Needed if auth is enabled;
+    the user must be allowed to read all keys, also with --prefix.
   --upstream-password-file ''
     A file with the password of that user. It is read again for each login.
   --upstream-trusted-ca-file ''
-    Whose certificates to believe of the members.
+    CA bundle that verifies the upstream.
   --upstream-cert-file '', --upstream-key-file ''
-    What to show the members.
+    Client certificate and key for the upstream.
 
-Of the flags of a member these count as well (see watchraft --help):
+Of the flags of a member these apply as well (see watchraft --help):
   --listen-client-urls, --listen-metrics-urls, --data-dir, --cert-file,
   --key-file, --trusted-ca-file, --client-cert-auth, --log-level, --log-format,
   --log-outputs, --max-request-bytes, --max-concurrent-streams, --console,

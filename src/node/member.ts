@@ -24,7 +24,7 @@ export type { LeaseTime } from '../codec/index.ts';
 export type { Alarm, AlarmResult, ClusterMember, LeaseGrantResult } from '../machine/index.ts';
 export type { DiskStatus } from './quota/disk-space.ts';
 
-/** A request for the log: the encoded request message, as it came or as it was rebuilt. */
+/** A request for the log: the encoded request message, as it was received or rebuilt. */
 export interface Proposal {
   readonly kind: InternalKind;
   readonly request: Bytes;
@@ -63,7 +63,7 @@ export interface AuthOutcome extends AuthResult {
 export interface MemoryStatus {
   /** Memory that keys, revisions and leases take. */
   readonly bytes: number;
-  /** Where writes end; 0: nowhere. */
+  /** Writes are rejected above it; 0 for no limit. */
   readonly quotaBytes: number;
   /** The part of it that is in V8's heap, which has a limit of its own. */
   readonly heapBytes: number;
@@ -79,7 +79,7 @@ export interface MemberStatus {
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;
   readonly quotaBytes: number;
-  /** A copy of another store has no limits of its own. */
+  /** Undefined for a replica, which has no quota. */
   readonly memory?: MemoryStatus;
   readonly isLearner: boolean;
   readonly alarms: readonly Alarm[];

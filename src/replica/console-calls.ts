@@ -1,7 +1,7 @@
 /**
- * The console's own calls on a replica. It answers for itself: its figures, its watchers, the keys that it holds. For
- * the rest it asks the upstream with the visitor's token. etcd does not know these calls, so in front of etcd the
- * answers are put together from etcd's API.
+ * The console's own calls on a replica. It serves its own figures, its watchers and the keys that it has. It fetches the
+ * rest from the upstream with the visitor's token. etcd does not have these calls, so in front of etcd the responses are
+ * built from etcd's API.
  */
 
 import { type Clock, EMPTY_BYTES, type KeyRange, RequestError, Status } from '../base/index.ts';
@@ -39,7 +39,7 @@ export interface ReplicaConsoleOptions {
 
 const MEMBER_LIST = '/etcdserverpb.Cluster/MemberList';
 
-/** How etcd's Status names an alarm. The list of alarms is no way to ask: etcd writes to its log for each request. */
+/** How etcd's Status names an alarm. Listing the alarms would add an entry to etcd's log each time. */
 const ALARM = /memberID:(\d+) alarm:(NOSPACE|CORRUPT)/g;
 
 type Json = Readonly<Record<string, unknown>>;
@@ -106,21 +106,21 @@ async function upstreamAsSeen(options: ReplicaConsoleOptions, call: CallContext)
     members: [],
   };
   if (permissions.enabled && upstream.identity.tokenOf(call) === '') throw new RequestError('userEmpty');
-  // While the upstream is away, a question would wait for it.
+  // While the upstream is unreachable, a request would wait for it.
   if (upstream.link.current === undefined) return here;
-  const seen = await askWatchraft(upstream, 'cluster', {}, call);
+  const seen = await callWatchraft(upstream, 'cluster', {}, call);
   if (seen !== undefined) return seen;
   return { ...here, ...(await etcdAsSeen(upstream, call)) };
 }
 
 async function etcdAsSeen(upstream: Upstream, call: CallContext): Promise<Json> {
-  const ask = (name: string): Promise<Uint8Array> => askUpstream(upstream, name, EMPTY_BYTES, call);
+  const send = (name: string): Promise<Uint8Array> => callUpstream(upstream, name, EMPTY_BYTES, call);
   // Some releases of etcd allow Status to root alone. Others then see the members without the leader and the alarms.
-  const statusIfPermitted = ask(STATUS_METHOD).catch((error: unknown) => {
+  const statusIfPermitted = send(STATUS_METHOD).catch((error: unknown) => {
     if (error instanceof CallError && error.message.endsWith('permission denied')) return EMPTY_BYTES;
     throw error;
   });
-  const [list, status] = await Promise.all([ask(MEMBER_LIST), statusIfPermitted]);
+  const [list, status] = await Promise.all([send(MEMBER_LIST), statusIfPermitted]);
   const { errors, leader: leaderId } = pb.StatusResponse.decode(status);
   const leader = uint64Of(leaderId);
   const raised = Array.from(errors.join('\n').matchAll(ALARM), ([, id, type = '']) => ({
@@ -142,9 +142,9 @@ async function leasesAsSeen(
   fields: Json,
   call: CallContext,
 ): Promise<unknown> {
-  const seen = await askWatchraft(upstream, 'leases', fields, call);
+  const seen = await callWatchraft(upstream, 'leases', fields, call);
   if (seen !== undefined) return seen;
-  return await leasesOfEtcd((name, request) => askUpstream(upstream, name, request, call), leasesAsked(fields), clock);
+  return await leasesOfEtcd((name, request) => callUpstream(upstream, name, request, call), leasesAsked(fields), clock);
 }
 
 /** For keys that are not copied. */
@@ -155,29 +155,29 @@ async function childrenUpstream(
 ): Promise<unknown> {
   const firstOf = async (range: KeyRange, limit: number): Promise<readonly FoundKey[]> => {
     const request = encodeRangeRequest({ range, limit, serializable: true, keysOnly: true });
-    const { kvs } = decodeRangeResponse(await askUpstream(upstream, RANGE_METHOD, request, call));
+    const { kvs } = decodeRangeResponse(await callUpstream(upstream, RANGE_METHOD, request, call));
     return kvs.map(({ key, modRevision, version }) => ({ key, modRevision, version }));
   };
-  return (await askWatchraft(upstream, 'children', fields, call)) ?? (await childrenAsked(firstOf, fields, clock));
+  return (await callWatchraft(upstream, 'children', fields, call)) ?? (await childrenAsked(firstOf, fields, clock));
 }
 
-/** Undefined: the upstream does not know the question, because it is etcd. */
-async function askWatchraft(
+/** Undefined if the upstream does not have the call, because it is etcd. */
+async function callWatchraft(
   upstream: Upstream,
   name: string,
   fields: Json,
   call: CallContext,
 ): Promise<Json | undefined> {
   try {
-    const answer = await askUpstream(upstream, methodFor(name), Buffer.from(JSON.stringify(fields)), call);
-    return JSON.parse(Buffer.from(answer).toString('utf8')) as Json;
+    const response = await callUpstream(upstream, methodFor(name), Buffer.from(JSON.stringify(fields)), call);
+    return JSON.parse(Buffer.from(response).toString('utf8')) as Json;
   } catch (error) {
     if (error instanceof CallError && error.status.code === Status.unimplemented) return undefined;
     throw error;
   }
 }
 
-/** In the visitor's name. Rejects with a CallError. */
-function askUpstream(upstream: Upstream, name: string, request: Uint8Array, call: CallContext): Promise<Uint8Array> {
+/** Makes a call in the visitor's name. Rejects with a CallError. */
+function callUpstream(upstream: Upstream, name: string, request: Uint8Array, call: CallContext): Promise<Uint8Array> {
   return upstream.callAs(upstream.identity.metadataOf(call), name, request);
 }

@@ -65,7 +65,7 @@ interface Opened extends ReplicaOptions {
   readonly copier: Copier;
   readonly copyDisk: CopyDisk;
   readonly state: CopiedState;
-  readonly introduction: string;
+  readonly description: string;
 }
 
 const COMPACTION_BATCH_KEYS = 1000;
@@ -149,7 +149,7 @@ export class Replica {
     const found = await findCopy(options, directory);
     if (found !== undefined) upstream.expect(found.origin.clusterId);
     const memberId = found?.origin.memberId ?? options.memberId;
-    const parts = { ...options, directory, copyDisk, memberId, introduction: introductionOf(memberId, options) };
+    const parts = { ...options, directory, copyDisk, memberId, description: descriptionOf(memberId, options) };
     const copier = new Copier(parts);
     const { copy, watch } = found === undefined ? await copier.first() : { copy: found, watch: undefined };
     await directory.use(copy);
@@ -275,7 +275,7 @@ async function findCopy(options: ReplicaOptions, directory: ReplicaDirectory): P
 }
 
 /** The metadata with which the replica describes itself to the upstream. Metadata is plain ASCII. */
-function introductionOf(id: bigint, { attributes }: ReplicaOptions): string {
+function descriptionOf(id: bigint, { attributes }: ReplicaOptions): string {
   const versions = { version: SERVER_VERSION, release: WATCHRAFT_VERSION };
   return JSON.stringify({ id: id.toString(16), ...versions, ...attributes }).replace(/[^ -~]/g, '?');
 }

@@ -1,4 +1,4 @@
-/** Puts a replica together, runs it, and takes it apart again. */
+/** Builds a replica from its configuration, runs it, and stops it. */
 
 import { randomBytes, randomInt } from 'node:crypto';
 import type { Clock, Logger } from '../base/index.ts';
@@ -25,10 +25,10 @@ import { siteOf } from './ports/console-site.ts';
 import { type MemberTls, memberTls } from './ports/member-tls.ts';
 import { ShutdownReason } from './shutdown-reason.ts';
 
-/** How long calls under way may take when the replica is stopped. */
+/** How long calls in flight may take when the replica is stopped. */
 const GRACE_MS = 1000;
 
-/** Resolves when the replica has stopped. Rejects if it cannot start or go on. */
+/** Resolves when the replica has stopped. Rejects if it cannot start or continue. */
 export async function startReplica(config: ReplicaConfig, logger: Logger): Promise<void> {
   for (let restarts = false; ; restarts = true) {
     try {
@@ -38,7 +38,7 @@ export async function startReplica(config: ReplicaConfig, logger: Logger): Promi
     } catch (error) {
       if (!(error instanceof OtherHistoryError)) throw error;
       // Its clients are disconnected and reconnect, like those of a member that was restored.
-      logger.warn('the upstream has another history than before; beginning anew', { error });
+      logger.warn('the upstream has another history than before; restarting with a new copy', { error });
     }
   }
 }
@@ -108,14 +108,14 @@ interface Serving {
   readonly ending: ShutdownReason;
 }
 
-/** Serves clients until the end begins. */
+/** Serves clients until the shutdown begins. */
 async function serve({ config, clock, logger, tls, metrics, upstream, replica, ending }: Serving): Promise<void> {
   const { server } = config;
   const serving = new ServingState(true);
   const monitoring = await serveMonitoring({ config: server, clock, logger, tls, node: replica.member, metrics });
   // The upstream verifies tokens, so there is nothing to do before a call.
   const callers = { identify: () => undefined };
-  const answers = replicaConsoleCalls({ replica, upstream, clock, isReadOnly: server.console === 'read-only' });
+  const handlers = replicaConsoleCalls({ replica, upstream, clock, isReadOnly: server.console === 'read-only' });
   const methods = replicaMethods({
     replica,
     upstream,
@@ -127,19 +127,19 @@ async function serve({ config, clock, logger, tls, metrics, upstream, replica, e
     txnOpsMax: server.txnOperationsMax,
     observe: metrics.watchResponsesSent,
   });
-  const forReplicas = server.console === 'off' ? [] : callsAsMethods(callers, answers);
+  const forReplicas = server.console === 'off' ? [] : callsAsMethods(callers, handlers);
   const calls = {
     methods: new Map([...methods, ...forReplicas]),
     observer: metrics.callObserver,
     onError: (method: string, error: unknown) => logger.error('answering a call failed', { method, error }),
   };
-  const site = siteOf({ config: server, clock, logger, callers, answers });
+  const site = siteOf({ config: server, clock, logger, callers, answers: handlers });
   metrics.watch(metricsSource(replica));
   metrics.metrics.watchLoop();
   try {
     let isOver = false;
     while (!isOver) {
-      const turnedOn = replica.permissions.untilEnabled().then(() => false);
+      const enabled = replica.permissions.untilEnabled().then(() => false);
       const port = await openClientPort({
         config: server,
         clock,
@@ -154,9 +154,9 @@ async function serve({ config, clock, logger, tls, metrics, upstream, replica, e
         'cluster-id': replica.member.clusterId,
         'listen-client-urls': server.listenClientUrls.map(({ text }) => text),
       });
-      isOver = await Promise.race([ending.begun.then(() => true), turnedOn]);
+      isOver = await Promise.race([ending.begun.then(() => true), enabled]);
       if (isOver) serving.set(false);
-      else logger.info('auth was turned on upstream: all clients have to come in again');
+      else logger.info('auth was enabled at the upstream: all clients have to reconnect');
       await port.close(GRACE_MS);
     }
   } finally {

@@ -56,20 +56,20 @@ function peopled(state = new MemoryState()): AuthStore {
 
 test('permissions decide what a user may do, and rejections have their own errors', () => {
   const auth = peopled();
-  const asked = (caller: Caller, access: Access, key: Key, end: Key = ''): ErrorCode | undefined =>
+  const rejectionOf = (caller: Caller, access: Access, key: Key, end: Key = ''): ErrorCode | undefined =>
     rejection(() => auth.check(caller, access, rangeOf(key, end)));
   const alice = auth.callerNamed('alice');
   expect([
-    asked(alice, 'read', 'a', 'f'),
-    asked(alice, 'read', 'e'),
-    asked(alice, 'read', 'a', 'f\0'),
-    asked(alice, 'read', 'f'),
-    asked(alice, 'read', 'a', '\0'),
-    asked(alice, 'read', 'z'),
-    asked(alice, 'write', 'c', 'k'),
-    asked(alice, 'write', 'b'),
-    asked(alice, 'write', 'z'),
-    asked(alice, 'write', 'z\0'),
+    rejectionOf(alice, 'read', 'a', 'f'),
+    rejectionOf(alice, 'read', 'e'),
+    rejectionOf(alice, 'read', 'a', 'f\0'),
+    rejectionOf(alice, 'read', 'f'),
+    rejectionOf(alice, 'read', 'a', '\0'),
+    rejectionOf(alice, 'read', 'z'),
+    rejectionOf(alice, 'write', 'c', 'k'),
+    rejectionOf(alice, 'write', 'b'),
+    rejectionOf(alice, 'write', 'z'),
+    rejectionOf(alice, 'write', 'z\0'),
   ]).toEqual([
     undefined,
     undefined,
@@ -82,13 +82,13 @@ test('permissions decide what a user may do, and rejections have their own error
     undefined,
     'permissionDenied',
   ]);
-  expect(asked(NOBODY, 'read', 'a')).toBe('userEmpty');
-  expect(asked(auth.callerNamed('nobody'), 'read', 'a')).toBe('permissionDenied');
-  expect(asked({ ...alice, authRevision: alice.authRevision - 1 }, 'read', 'a')).toBe('oldAuthRevision');
-  expect(asked(auth.callerNamed('root'), 'write', '\0', '\0')).toBeUndefined();
+  expect(rejectionOf(NOBODY, 'read', 'a')).toBe('userEmpty');
+  expect(rejectionOf(auth.callerNamed('nobody'), 'read', 'a')).toBe('permissionDenied');
+  expect(rejectionOf({ ...alice, authRevision: alice.authRevision - 1 }, 'read', 'a')).toBe('oldAuthRevision');
+  expect(rejectionOf(auth.callerNamed('root'), 'write', '\0', '\0')).toBeUndefined();
 });
 
-test('each change raises the revision, and permissions are computed anew', () => {
+test('each change raises the revision, and permissions are recomputed', () => {
   const auth = peopled();
   const before = auth.callerNamed('alice');
   auth.apply({ kind: 'authRoleRevokePermission', role: 'reader', range: { key: 'a', rangeEnd: 'f' } });
@@ -141,7 +141,7 @@ const REJECTIONS: readonly (readonly [AuthRequest, ErrorCode])[] = [
   [{ kind: 'authenticate', name: 'gone', token: 't' }, 'authFailed'],
 ];
 
-test.each(REJECTIONS)('%o is refused as %s, and changes nothing', (request, code) => {
+test.each(REJECTIONS)('%o is rejected as %s, and changes nothing', (request, code) => {
   const state = new MemoryState();
   const auth = peopled(state);
   const before = [auth.revision, state.bytesPut];

@@ -1,4 +1,4 @@
-/** With auth on upstream, a replica shows each caller only what the upstream permits. */
+/** With auth enabled at the upstream, a replica shows each caller only what the upstream allows. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';

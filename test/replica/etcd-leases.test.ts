@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { type Ask, leasesOfEtcd } from '../../src/replica/upstream/etcd-leases.ts';
+import { type UnaryCall, leasesOfEtcd } from '../../src/replica/upstream/etcd-leases.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 
 const LEASES = 10_000;
@@ -17,10 +17,10 @@ class BusyClock extends SteppedClock {
 }
 
 /** An etcd with the leases 1, 2, … Lease 12 has ended since they were listed. */
-function fakeEtcd(): { readonly ask: Ask; readonly calls: string[] } {
+function fakeEtcd(): { readonly call: UnaryCall; readonly calls: string[] } {
   const calls: string[] = [];
   const all = pb.LeaseLeasesResponse.encode({ leases: Array.from({ length: LEASES }, (_, at) => ({ ID: at + 1 })) });
-  const ask: Ask = async (method, request) => {
+  const call: UnaryCall = async (method, request) => {
     calls.push(method.slice(method.lastIndexOf('/') + 1));
     if (method.endsWith('/LeaseLeases')) return all.finish();
     const { ID } = pb.LeaseTimeToLiveRequest.decode(request);
@@ -28,13 +28,13 @@ function fakeEtcd(): { readonly ask: Ask; readonly calls: string[] } {
     const keys = Array.from({ length: KEYS }, (_, at) => Buffer.from(`key ${at}`));
     return pb.LeaseTimeToLiveResponse.encode({ ID, TTL: 7, grantedTTL: 9, keys }).finish();
   };
-  return { ask, calls };
+  return { call, calls };
 }
 
-test('only the leases of the page are asked for, and others run meanwhile', async () => {
-  const { ask, calls } = fakeEtcd();
+test('only the leases of the page are requested, and others run meanwhile', async () => {
+  const { call, calls } = fakeEtcd();
   const clock = new BusyClock();
-  const { leases, total } = await leasesOfEtcd(ask, { id: undefined, from: 10, limit: 3 }, clock);
+  const { leases, total } = await leasesOfEtcd(call, { id: undefined, from: 10, limit: 3 }, clock);
   expect(total).toBe(LEASES);
   const keys = ['key 0', 'key 1', 'key 2', 'key 3', 'key 4'];
   expect(leases).toEqual(['11', '13'].map((id) => ({ id, ttl: 7, grantedTtl: 9, keys, keyCount: KEYS })));
@@ -43,8 +43,8 @@ test('only the leases of the page are asked for, and others run meanwhile', asyn
 });
 
 test('one lease is found by its id', async () => {
-  const { ask, calls } = fakeEtcd();
-  const { leases, total } = await leasesOfEtcd(ask, { id: 9000n, from: 0, limit: 3 }, new SteppedClock());
+  const { call, calls } = fakeEtcd();
+  const { leases, total } = await leasesOfEtcd(call, { id: 9000n, from: 0, limit: 3 }, new SteppedClock());
   expect([total, leases.map(({ id }) => id)]).toEqual([LEASES, ['9000']]);
   expect(calls).toEqual(['LeaseLeases', 'LeaseTimeToLive']);
 });

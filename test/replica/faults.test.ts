@@ -1,4 +1,4 @@
-/** A replica whose upstream is cut off, killed, compacted beyond the copy, or restored to an older state. */
+/** A replica whose upstream is partitioned, killed, compacted beyond the copy, or restored to an older state. */
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -19,14 +19,14 @@ async function etcdctl(...args: readonly string[]): Promise<void> {
 }
 
 async function readiness(endpoint: string): Promise<string> {
-  const answer = await fetch(`http://${endpoint}/readyz?exclude=linearizable_read&verbose`);
-  return `${answer.status} ${await answer.text()}`;
+  const response = await fetch(`http://${endpoint}/readyz?exclude=linearizable_read&verbose`);
+  return `${response.status} ${await response.text()}`;
 }
 
 const valueOf = async (client: Client, key: string): Promise<string | undefined> =>
   (await client.get(key, { serializable: true })).kvs[0]?.value.toString();
 
-test('a replica that is cut off serves its copy and says so; later its watchers hear of compactions', async () => {
+test('a replica that is partitioned serves its copy and says so; later its watchers learn of compactions', async () => {
   await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
   const [forth, back] = [new Link(), new Link()];
   const proxy = await LinkProxy.listen({
@@ -98,7 +98,7 @@ test('a replica continues from its data directory, also with an upstream that wa
   }
 });
 
-test.skipIf(!hasEtcd())('it begins anew when its upstream was restored from an older snapshot', async () => {
+test.skipIf(!hasEtcd())('it makes a new copy when its upstream was restored from an older snapshot', async () => {
   await using upstream = await running(etcd, UPSTREAM_PORT);
   const { endpoint } = upstream.server;
   await using replica = await running(replicaOf([endpoint]), REPLICA_PORT);
@@ -124,12 +124,12 @@ test.skipIf(!hasEtcd())('it begins anew when its upstream was restored from an o
   }
 });
 
-test("a member's data directory, another cluster and another program are refused with one line", async () => {
+test("a member's data directory, another cluster and another program are rejected with one line", async () => {
   await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
   const rejection = async (endpoint: string, dataDir: string): Promise<string> => {
     const error = await replicaOf([endpoint])
       .start(REPLICA_PORT, dataDir)
-      .catch((refused: Error) => refused);
+      .catch((failure: Error) => failure);
     const lines = error instanceof Error ? error.message.split('\n') : ['it has started'];
     return lines.findLast((line) => line.includes('"fatal"')) ?? lines.join('\n');
   };

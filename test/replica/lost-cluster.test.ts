@@ -1,4 +1,4 @@
-/** A cluster that is lost with all of its data is made anew from a replica's copy. */
+/** A cluster that is lost with all of its data is rebuilt from a replica's copy. */
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -26,7 +26,7 @@ test('a new cluster from the copy has every key, revision and lease', () =>
     const { revision } = await direct.txn({ success: [put('key/a', '1'), del('key/1'), put('key/b', '2')] });
     await using client = connect({ endpoints: [replica.server.endpoint] });
     const received = await historyOf(client, 31, revision);
-    const pairs = await stateOf(client, revision);
+    const state = await stateOf(client, revision);
 
     const file = replica.dataDir;
     const dataDir = join(directory, 'new');
@@ -45,16 +45,16 @@ test('a new cluster from the copy has every key, revision and lease', () =>
     await restoreFile(request);
     expect(logger.entries.map(({ message }) => message)).toContainEqual(expect.stringContaining('no users'));
     expect(await snapshotStatus(file, 'simple')).toContain(`, ${revision}, `);
-    const anew = await watchraft.start(UPSTREAM_PORT, dataDir);
+    const rebuilt = await watchraft.start(UPSTREAM_PORT, dataDir);
     try {
-      await using restored = connect({ endpoints: [anew.endpoint] });
+      await using restored = connect({ endpoints: [rebuilt.endpoint] });
       expect(await historyOf(restored, 31, revision)).toEqual(received);
-      expect(await stateOf(restored, revision)).toEqual(pairs);
+      expect(await stateOf(restored, revision)).toEqual(state);
       const { ttl, keys } = await restored.leaseTimeToLive(lease.id, { keys: true });
       expect(ttl).toBeGreaterThan(600);
       expect(keys.map((key) => Buffer.from(key).toString())).toEqual(['leased']);
     } finally {
-      await anew.kill('SIGKILL');
+      await rebuilt.kill('SIGKILL');
     }
   }));
 

@@ -28,7 +28,7 @@ export function replicatorOf(
     logThrottle: new LogThrottle(options.clock),
     keys: new CopiedKeys([]),
     watchable: new WatchableStore(options.state, options.clock),
-    introduction: '',
+    description: '',
     stored: () => undefined,
     prefersCopy: () => false,
     copyAgain: () => expect.fail('nothing is compacted'),

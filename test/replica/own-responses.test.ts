@@ -1,4 +1,4 @@
-/** What a replica answers of itself, also while its upstream is away, and what only the upstream can answer. */
+/** What a replica serves itself, also while its upstream is down, and what only the upstream can serve. */
 
 import { expect, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';

@@ -37,7 +37,7 @@ class World {
   prefix = '/app/';
   isUnreachable = false;
   /** Probes that are sent now wait for this. */
-  delay: Promise<void> | undefined;
+  gate: Promise<void> | undefined;
   /** How the upstream rejects alice's token for reads, and who may still read her user. */
   tokenError: ErrorCode | undefined;
   mayReadUsers: readonly CallMetadata[] = [ALICE];
@@ -80,7 +80,7 @@ class World {
     if (metadata !== ALICE) throw rejected('userEmpty');
     if (this.tokenError !== undefined) throw rejected(this.tokenError);
     this.probed.push(key);
-    if (this.delay !== undefined) await this.delay;
+    if (this.gate !== undefined) await this.gate;
     const may = [this.prefix, 'own-'].some((one) => key.startsWith(one) && (end ?? key) <= prefixEnd(one));
     throw rejected(may ? 'futureRevision' : 'permissionDenied');
   }
@@ -183,9 +183,9 @@ test('a watch that began during a renewal ends with its permission', async () =>
   const end = vi.fn<() => void>();
   world.alice.addStream(end);
   await world.watchOwn(1);
-  world.delay = new Promise((resolve) => void world.clock.after(1, resolve));
+  world.gate = new Promise((resolve) => void world.clock.after(1, resolve));
   const renewed = world.renew();
-  world.delay = undefined;
+  world.gate = undefined;
   await world.watch('/app/x');
   await world.pass(1);
   await renewed;

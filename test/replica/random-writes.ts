@@ -10,7 +10,7 @@ export class RandomWrites {
   readonly #prng: Prng;
   readonly #leases: bigint[] = [];
   #count = 0;
-  /** The revision of the newest write that was answered. */
+  /** The revision of the newest write that was acknowledged. */
   revision = 1;
   /** The revision of the newest compaction. */
   compacted = 0;

@@ -114,7 +114,7 @@ export class SimulatedReplica implements Server {
   /** Whether it has the newest revision and is compacted as the cluster is. */
   hasAll(revision: number, compacted: number): boolean {
     const state = this.life?.replica?.state;
-    // A compaction at revision 1 removes nothing, and no read can tell it from none.
+    // A compaction at revision 1 removes nothing, and no read can distinguish it from none.
     return state?.currentRevision === revision && Math.max(1, state.store.compactRevision) >= compacted;
   }
 
@@ -125,7 +125,7 @@ export class SimulatedReplica implements Server {
     this.life = life;
     trace.note(`${this.name} starts`);
     const ends = (error: Error): void => {
-      if (!life.isOver) failed(new Error(`${this.name} cannot go on: ${error.message}`, { cause: error }));
+      if (!life.isOver) failed(new Error(`${this.name} cannot continue: ${error.message}`, { cause: error }));
     };
     const disk = { clock, prng, mood: this.#mood, failed: () => undefined };
     const upstream = new code.replica.Upstream({

@@ -3,7 +3,7 @@
  * message. While the link is cut, messages wait. If that lasts too long, the connection is lost.
  *
  *     replica   write ----- carried ----> onMessage   member
- *               message <-- carried ------ write      at most MESSAGES_MAX under way, as a window allows
+ *               message <-- carried ------ write      at most MESSAGES_MAX in flight, as a window allows
  */
 
 import { type Bytes, below, type Prng, Status } from '../../src/base/index.ts';
@@ -52,16 +52,16 @@ export class UpstreamLink {
     if (!isCut) for (const carry of this.#held.splice(0)) carry();
   }
 
-  /** Calls `hear` after a random delay, in the process that owns the clock. */
-  carry(to: ProcessClock, hear: () => void): void {
+  /** Calls `deliver` after a random delay, in the process that owns the clock. */
+  carry(to: ProcessClock, deliver: () => void): void {
     if (this.#isCut) {
-      this.#held.push(() => this.carry(to, hear));
+      this.#held.push(() => this.carry(to, deliver));
       return;
     }
     const now = this.#world.now();
     const at = Math.max(this.#lastAt.get(to) ?? 0, now + below(this.#prng, this.#delayMsMax * 10 + 1) / 10);
     this.#lastAt.set(to, at);
-    to.after(at - now, hear);
+    to.after(at - now, deliver);
   }
 }
 
@@ -131,14 +131,14 @@ export class MemoryConnection implements WireConnection {
   /** Checks regularly whether the link is cut. */
   #listen(): void {
     const { here, link } = this.options;
-    let heard = here.now();
-    const ask = (): void => {
+    let lastTraffic = here.now();
+    const check = (): void => {
       if (this.#isOver) return;
-      if (!link.isCut) heard = here.now();
-      if (here.now() - heard >= SILENCE_MS_MAX) this.lose();
-      else here.after(SILENCE_MS_MAX / 4, ask);
+      if (!link.isCut) lastTraffic = here.now();
+      if (here.now() - lastTraffic >= SILENCE_MS_MAX) this.lose();
+      else here.after(SILENCE_MS_MAX / 4, check);
     };
-    ask();
+    check();
   }
 }
 
@@ -156,26 +156,26 @@ class MemoryCall implements ConnectionCall {
     this.#connection = connection;
     this.#listener = listener;
     this.#served = new ServedCall(path, metadata, {
-      message: (bytes) => this.#hear(() => this.#take(bytes)),
-      ended: (status) => this.#hear(() => this.#over(status)),
+      message: (bytes) => this.#toReplica(() => this.#take(bytes)),
+      ended: (status) => this.#toReplica(() => this.#over(status)),
     });
-    this.#tell(() => this.#served.begin(connection.options));
+    this.#toMember(() => this.#served.begin(connection.options));
   }
 
   write(message: Message): boolean {
     const bytes = copyOf(message);
-    this.#tell(() => this.#served.receive(bytes));
+    this.#toMember(() => this.#served.receive(bytes));
     return true;
   }
 
   end(): void {
-    this.#tell(() => this.#served.halfClose());
+    this.#toMember(() => this.#served.halfClose());
   }
 
   cancel(): void {
     if (this.#isOver) return;
     this.#leave();
-    this.#tell(() => this.#served.cancel());
+    this.#toMember(() => this.#served.cancel());
   }
 
   pause(): void {
@@ -202,7 +202,7 @@ class MemoryCall implements ConnectionCall {
   #report(): void {
     const read = this.#unreported;
     this.#unreported = 0;
-    if (read > 0) this.#tell(() => this.#served.wasRead(read));
+    if (read > 0) this.#toMember(() => this.#served.wasRead(read));
   }
 
   #over(status: CallStatus): void {
@@ -216,12 +216,12 @@ class MemoryCall implements ConnectionCall {
     this.#connection.left(this);
   }
 
-  #tell(what: () => void): void {
+  #toMember(what: () => void): void {
     const { link, there } = this.#connection.options;
     link.carry(there, what);
   }
 
-  #hear(what: () => void): void {
+  #toReplica(what: () => void): void {
     const { link, here } = this.#connection.options;
     link.carry(here, () => {
       if (!this.#isOver) what();
@@ -246,7 +246,7 @@ class ServedCall implements CallContext, DuplexStream {
   #isPaused = false;
   /** Messages from the client that arrived while it was held back. */
   #waiting: (() => void)[] = [];
-  #underWay = 0;
+  #inFlight = 0;
   #isFull = false;
 
   constructor(method: string, metadata: CallMetadata, client: CallListener) {
@@ -272,11 +272,11 @@ class ServedCall implements CallContext, DuplexStream {
   // ---- from the client ----
 
   receive(message: Bytes): void {
-    this.#inTurn(() => this.#onMessage(message));
+    this.#inOrder(() => this.#onMessage(message));
   }
 
   halfClose(): void {
-    this.#inTurn(() => this.#onHalfClose());
+    this.#inOrder(() => this.#onHalfClose());
   }
 
   cancel(): void {
@@ -288,8 +288,8 @@ class ServedCall implements CallContext, DuplexStream {
   }
 
   wasRead(messages: number): void {
-    this.#underWay -= messages;
-    if (!this.#isFull || this.#underWay > MESSAGES_MAX / 2) return;
+    this.#inFlight -= messages;
+    if (!this.#isFull || this.#inFlight > MESSAGES_MAX / 2) return;
     this.#isFull = false;
     this.#onWritable();
   }
@@ -298,9 +298,9 @@ class ServedCall implements CallContext, DuplexStream {
 
   write(message: Message): boolean {
     if (this.#isOver) return false;
-    this.#underWay++;
+    this.#inFlight++;
     this.#client.message(copyOf(message));
-    this.#isFull = this.#underWay >= MESSAGES_MAX;
+    this.#isFull = this.#inFlight >= MESSAGES_MAX;
     return !this.#isFull;
   }
 
@@ -348,7 +348,7 @@ class ServedCall implements CallContext, DuplexStream {
     }
   }
 
-  #inTurn(what: () => void): void {
+  #inOrder(what: () => void): void {
     if (this.#isOver) return;
     if (this.#isPaused) this.#waiting.push(what);
     else what();

@@ -5,7 +5,7 @@
 
 import { type Clock, RequestError, type Timer } from '../../base/index.ts';
 
-/** How often reads past their deadline are looked for. */
+/** How often reads past their deadline are swept. */
 const SWEEP_MS = 250;
 
 interface Waiter {
@@ -31,10 +31,10 @@ export class IndexWaiters {
   /** Resolves once `index` is reached. Rejects with RequestError timeout. */
   until(index: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      // The new index is nearly always the highest. Two answers can overtake each other only where they come by
-      // different ways.
-      const place = this.#waiters.findLastIndex((waiter) => waiter.index <= index) + 1;
-      this.#waiters.splice(place, 0, { index, deadline: this.#clock.now() + this.#limitMs(), resolve, reject });
+      // The new index is nearly always the highest. Two responses can overtake each other only if they take
+      // different paths.
+      const position = this.#waiters.findLastIndex((waiter) => waiter.index <= index) + 1;
+      this.#waiters.splice(position, 0, { index, deadline: this.#clock.now() + this.#limitMs(), resolve, reject });
       this.#armSweep();
     });
   }

@@ -24,7 +24,7 @@ export interface CopierOptions {
   readonly copiesHistory: boolean;
   readonly memberId: bigint;
   /** Describes this replica to the upstream. */
-  readonly introduction: string;
+  readonly description: string;
 }
 
 /** A complete copy, and the watch that continues it. The caller closes the watch. */
@@ -63,11 +63,11 @@ export class Copier {
 
   /** Makes one attempt. Rejects with CompactedUpstreamError, a CallError, or an error of the disk. */
   async make(): Promise<NewCopy> {
-    const { upstream, logger, directory, keys, copiesHistory, memberId, introduction } = this.#options;
+    const { upstream, logger, directory, keys, copiesHistory, memberId, description } = this.#options;
     const withHistory = copiesHistory && !this.#skipsHistory;
     const revision = withHistory ? await findCompactRevision(upstream, 1) : (await upstream.now()).revision;
     logger.info('copying the upstream', { endpoint: upstream.link.endpoint, revision });
-    const watch = await UpstreamWatch.open(upstream, await upstream.link.connection(), revision + 1, introduction);
+    const watch = await UpstreamWatch.open(upstream, await upstream.link.connection(), revision + 1, description);
     try {
       const copy = await directory.make({ clusterId: upstream.clusterId, keys, memberId }, async (backend) => {
         const base = await new FullCopy({ ...this.#options, backend, revision, watch }).run();

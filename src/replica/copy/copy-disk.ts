@@ -1,4 +1,4 @@
-/** Reports the state of the copy's disk. While the disk is full, the replica falls behind and still answers reads. */
+/** Reports the state of the copy's disk. While the disk is full, the replica falls behind and still serves reads. */
 
 import type { Logger } from '../../base/index.ts';
 import type { DiskStatus } from '../../node/index.ts';

@@ -1,5 +1,5 @@
 /**
- * The copy of a replica that does not run, as an etcd snapshot. A cluster whose members are all lost can be made anew
+ * The copy of a replica that does not run, as an etcd snapshot. A cluster whose members are all lost can be rebuilt
  * from it. Users are not in the copy, and of the leases only their ids.
  */
 

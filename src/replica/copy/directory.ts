@@ -32,7 +32,7 @@ const ORIGIN_STATE = 'origin';
 export interface Origin {
   readonly clusterId: bigint;
   readonly keys: CopiedKeys;
-  /** The replica's own id, in the headers of its answers. */
+  /** The replica's own id, in the headers of its responses. */
   readonly memberId: bigint;
 }
 
@@ -90,7 +90,7 @@ export class ReplicaDirectory {
     return undefined;
   }
 
-  /** Removes all copies, which must be closed, to make room for a new one. */
+  /** Removes all copies, which must be closed, to free space for a new one. */
   async clear(): Promise<void> {
     for (const name of await this.#names()) await this.#options.tables.remove(`${this.#path}/${name}`);
   }
@@ -113,12 +113,12 @@ export class ReplicaDirectory {
       await this.#options.tables.remove(`${this.#path}/${name}`);
       throw error;
     }
-    // The copy is opened anew, so that its content is read from the disk.
+    // The copy is reopened, so that its content is read from the disk.
     await backend.close();
     return { name, backend: await this.#open(name), origin };
   }
 
-  /** Makes this the copy in use: onFailure hears of its failures. Removes all others, which must be closed. */
+  /** Makes this the copy in use: onFailure is called for its failures. Removes all others, which must be closed. */
   async use({ name: kept }: Copy): Promise<void> {
     this.#used = kept;
     for (const name of await this.#names()) {
@@ -141,7 +141,7 @@ export class ReplicaDirectory {
       await backend.close();
     } catch (error) {
       if (!(error instanceof BackendCorruptError)) throw error;
-      this.#options.logger.warn('the copy on disk is damaged; it is made anew', { error });
+      this.#options.logger.warn('the copy on disk is corrupt; making a new one', { error });
     }
     return undefined;
   }

@@ -33,7 +33,7 @@ export interface ReplicatorOptions {
   readonly state: CopiedState;
   readonly watchable: Pick<WatchableStore, 'notify' | 'afterNotified' | 'pace'>;
   /** Describes this replica to the upstream. */
-  readonly introduction: string;
+  readonly description: string;
   /** Called when a revision is stored. */
   readonly stored: (revision: number) => void;
   /** Whether a new copy is better than catching up with this many revisions. */
@@ -123,7 +123,7 @@ export class Replicator {
     // The upstream compacted again during the copy.
     if (error instanceof CompactedUpstreamError) return;
     if (error instanceof BackendFailedError && error.isOutOfSpace) {
-      logThrottle.make('no space', () => logger.warn('there is no room on the disk for another copy', { error }));
+      logThrottle.make('no space', () => logger.warn('there is no space on the disk for another copy', { error }));
       return;
     }
     if (!(error instanceof CallError)) throw error;
@@ -137,7 +137,7 @@ export class Replicator {
 
   /** Opens a watch at the newest revision of the copy and follows it. Resolves only if a new copy is better. */
   async #resume(connection: Connection): Promise<void> {
-    const { upstream, logger, state, keys, introduction, prefersCopy } = this.#options;
+    const { upstream, logger, state, keys, description, prefersCopy } = this.#options;
     const ours = state.currentRevision;
     const { revision } = await this.#interruption.unless(upstream.now());
     if (revision < ours) throw new OtherHistoryError(`the upstream has gone back from revision ${ours} to ${revision}`);
@@ -145,7 +145,7 @@ export class Replicator {
       logger.info('the copy is far behind; copying the upstream again', { revisions: revision - ours });
       return;
     }
-    const watch = await this.#interruption.unless(UpstreamWatch.open(upstream, connection, ours, introduction));
+    const watch = await this.#interruption.unless(UpstreamWatch.open(upstream, connection, ours, description));
     this.#watch = watch;
     logger.info('following the upstream', { endpoint: upstream.link.endpoint, revision: ours });
     const first = await watch.next();

@@ -1,6 +1,6 @@
 /**
- * A page of an etcd's leases. etcd can only list all of them, and a lease may have a million keys. So its answers are
- * read in slices, and only the leases of the page are asked for their time and keys.
+ * A page of an etcd's leases. etcd can only list all of them, and a lease may have a million keys. So its responses are
+ * read in slices, and TTLs and keys are requested only for the leases of the page.
  */
 
 import { type Bytes, type Clock, EMPTY_BYTES, type Key, STEP_ITEMS } from '../../base/index.ts';
@@ -13,7 +13,7 @@ const LEASES = '/etcdserverpb.Lease/LeaseLeases';
 const TIME_TO_LIVE = '/etcdserverpb.Lease/LeaseTimeToLive';
 
 /** Makes a call in the visitor's name. */
-export type Ask = (method: string, request: Bytes) => Promise<Bytes>;
+export type UnaryCall = (method: string, request: Bytes) => Promise<Bytes>;
 
 interface LeaseSeen {
   readonly id: string;
@@ -29,27 +29,27 @@ export interface LeasesSeen {
   readonly leases: readonly LeaseSeen[];
 }
 
-export async function leasesOfEtcd(ask: Ask, asked: LeasesAsked, clock: Clock): Promise<LeasesSeen> {
-  const { total, ids } = await listed(await ask(LEASES, EMPTY_BYTES), asked, clock);
+export async function leasesOfEtcd(call: UnaryCall, page: LeasesAsked, clock: Clock): Promise<LeasesSeen> {
+  const { total, ids } = await listed(await call(LEASES, EMPTY_BYTES), page, clock);
   const leases = await Promise.all(
     ids.map(async (id) => {
       const request = encodeMessage(pb.LeaseTimeToLiveRequest, { ID: id, keys: true });
-      return await leaseIn(await ask(TIME_TO_LIVE, request), clock);
+      return await leaseIn(await call(TIME_TO_LIVE, request), clock);
     }),
   );
-  // A lease that has ended has a negative time.
+  // A lease that has ended has a negative TTL.
   return { total, leases: leases.filter(({ ttl }) => ttl >= 0) };
 }
 
 /** LeaseLeasesResponse { leases = 2 { ID = 1 } } */
 async function listed(
-  answer: Bytes,
+  response: Bytes,
   { id, from, limit }: LeasesAsked,
   clock: Clock,
 ): Promise<{ readonly total: number; readonly ids: readonly bigint[] }> {
   const ids: bigint[] = [];
   let total = 0;
-  await eachField(answer, clock, (reader) => {
+  await eachField(response, clock, (reader) => {
     if (reader.field !== 2) return reader.skip();
     const isOnPage = id === undefined && total >= from && total < from + limit;
     total++;
@@ -61,10 +61,10 @@ async function listed(
 }
 
 /** LeaseTimeToLiveResponse { ID = 2, TTL = 3, grantedTTL = 4, keys = 5 } */
-async function leaseIn(answer: Bytes, clock: Clock): Promise<LeaseSeen> {
+async function leaseIn(response: Bytes, clock: Clock): Promise<LeaseSeen> {
   const keys: Key[] = [];
   let [id, ttl, grantedTtl, keyCount] = ['', 0, 0, 0];
-  await eachField(answer, clock, (reader) => {
+  await eachField(response, clock, (reader) => {
     const { field } = reader;
     if (field === 2) id = String(reader.bigint());
     else if (field === 3) ttl = reader.number();

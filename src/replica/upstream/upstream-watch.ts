@@ -77,15 +77,15 @@ export class UpstreamWatch {
     this.newest = from - 1;
   }
 
-  /** Watches from revision `from` on. `introduction` describes a replica to the upstream. Rejects with a CallError. */
+  /** Watches from revision `from` on. `description` describes a replica to the upstream. Rejects with a CallError. */
   static async open(
     upstream: Upstream,
     connection: Connection,
     from: number,
-    introduction?: string,
+    description?: string,
   ): Promise<UpstreamWatch> {
     const watch = new UpstreamWatch(from);
-    const metadata: CallMetadata = new Map(introduction === undefined ? [] : [[REPLICA_METADATA, introduction]]);
+    const metadata: CallMetadata = new Map(description === undefined ? [] : [[REPLICA_METADATA, description]]);
     watch.#call = await upstream.open(connection, WATCH_METHOD, metadata, {
       message: (bytes) => watch.#receive(bytes),
       ended: (status) => watch.#fail(new CallError(status.code === Status.ok ? ENDED : status)),

@@ -52,7 +52,7 @@ export class OtherClusterError extends Error {
 /** Auth is on at the upstream, and the replica has no user. */
 class NoUserError extends CallError {
   constructor() {
-    const message = 'auth is on there, and the replica has no user to sign in as: give it --upstream-user';
+    const message = 'auth is on there, and the replica has no user to authenticate as: give it --upstream-user';
     super({ code: Status.unauthenticated, message });
   }
 }
