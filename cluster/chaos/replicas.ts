@@ -1,6 +1,6 @@
 /**
- * Replicas in front of the cluster. Clients use them like members. The first, third and fifth copy only every other slot
- * of keys. Now and then one is killed and restarted, every other time without its data.
+ * Replicas in front of the cluster. Clients use them like members. The first, third and fifth copy only every other
+ * slot of keys. Now and then one is killed and restarted, every other time without its data.
  */
 
 import { rm } from 'node:fs/promises';

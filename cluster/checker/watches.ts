@@ -70,7 +70,9 @@ function checkGaps(notified: Told, compactedThrough: number, findings: Findings)
   }
 }
 
-/** After a progress notification no event at or below its revision may arrive, and it is never below an earlier event. */
+/**
+ * After a progress notification no event at or below its revision may arrive, and it is never below an earlier event.
+ */
 function checkProgress(notified: Told, findings: Findings): void {
   for (const { after, revision } of notified.progress) {
     const reached = notified.revisions[after - 1] ?? 0;

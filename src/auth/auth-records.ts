@@ -8,8 +8,8 @@
  */
 
 import { type Bytes, decodeJson, encodeJson, type Steps } from '../base/index.ts';
-import type { Permission } from './permission.ts';
 import { lowerBound } from './lower-bound.ts';
+import type { Permission } from './permission.ts';
 
 export interface User {
   readonly name: string;

@@ -22,6 +22,7 @@ import {
 } from '../base/index.ts';
 import { type AuthBackend, AuthRecords, type Role, readMark, type User, writeMark } from './auth-records.ts';
 import { type Caller, NOBODY } from './caller.ts';
+import { lowerBound } from './lower-bound.ts';
 import {
   type Access,
   comparePermissions,
@@ -31,7 +32,6 @@ import {
   type Permission,
   rangeOfPermission,
 } from './permission.ts';
-import { lowerBound } from './lower-bound.ts';
 import type { AuthRequest, AuthUserAddRequest } from './request.ts';
 
 export const ROOT_USER = 'root';

@@ -1,7 +1,7 @@
 /**
- * The console's own calls on a replica. It serves its own figures, its watchers and the keys that it has. It fetches the
- * rest from the upstream with the visitor's token. etcd does not have these calls, so in front of etcd the responses are
- * built from etcd's API.
+ * The console's own calls on a replica. It serves its own figures, its watchers and the keys that it has. It fetches
+ * the rest from the upstream with the visitor's token. etcd does not have these calls, so in front of etcd the
+ * responses are built from etcd's API.
  */
 
 import { type Clock, EMPTY_BYTES, type KeyRange, RequestError, Status } from '../base/index.ts';

@@ -1,4 +1,4 @@
-/** `watchraft replica` answers flags that do not fit with one line that names the cause. */
+/** `watchraft replica` responds to flags that do not fit with one line that names the cause. */
 
 import { expect, test } from 'vitest';
 import { replicaCommand } from '../../src/cli/replica-command.ts';
@@ -49,4 +49,12 @@ test('flags with one dash may stand in any order', () => {
   const { endpoints, prefixes, rest } = readReplicaFlags(argv, {}, () => '');
   expect([endpoints, prefixes]).toEqual([['http://etcd-1:2379'], ['-prefixed']]);
   expect(rest.slice(-3)).toEqual(['-data-dir', 'd', '-log-level=warn']);
+});
+
+test('--copy-history is a switch, and takes no value from the next word', () => {
+  const read = (flags: readonly string[], environment = {}): boolean =>
+    readReplicaFlags([...flags, '--upstream', 'a:1'], environment, () => '').copiesHistory;
+  expect([read([]), read(['--copy-history']), read(['--copy-history=false'])]).toEqual([false, true, false]);
+  expect(read([], { WATCHRAFT_COPY_HISTORY: 'Yes' })).toBe(true);
+  expect(() => read(['--copy-history=all'])).toThrow(/--copy-history: .*true or false/);
 });

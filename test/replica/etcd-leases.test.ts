@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { type UnaryCall, leasesOfEtcd } from '../../src/replica/upstream/etcd-leases.ts';
+import { leasesOfEtcd, type UnaryCall } from '../../src/replica/upstream/etcd-leases.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 
 const LEASES = 10_000;

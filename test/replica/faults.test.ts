@@ -6,21 +6,16 @@ import { HEALTHY, Link, LinkProxy } from '../../cluster/proxy/index.ts';
 import { type Client, CompactedError, connect } from '../../src/client/index.ts';
 import { takePorts } from '../support/ports.ts';
 import { runProgram } from '../support/run-program.ts';
-import { etcd, hasEtcd, running } from '../support/servers.ts';
-import { historyOf, replicaOf, UPSTREAM } from './replicas.ts';
+import { etcd, etcdMinor, hasEtcd, running } from '../support/servers.ts';
+import { historyOf, readinessOf, replicaOf, UPSTREAM } from './replicas.ts';
 
 const UPSTREAM_PORT = takePorts();
 const PROXY_PORT = takePorts();
 const REPLICA_PORT = takePorts();
 
-async function etcdctl(...args: readonly string[]): Promise<void> {
-  const { code, stderr } = await runProgram('etcdctl', args, { env: { ETCDCTL_API: '3' } });
+async function run(program: string, ...args: readonly string[]): Promise<void> {
+  const { code, stderr } = await runProgram(program, args, { env: { ETCDCTL_API: '3' } });
   expect(code, stderr).toBe(0);
-}
-
-async function readiness(endpoint: string): Promise<string> {
-  const response = await fetch(`http://${endpoint}/readyz?exclude=linearizable_read&verbose`);
-  return `${response.status} ${await response.text()}`;
 }
 
 const valueOf = async (client: Client, key: string): Promise<string | undefined> =>
@@ -40,7 +35,7 @@ test('a replica that is partitioned serves its copy and says so; later its watch
     await using direct = connect({ endpoints: [upstream.server.endpoint] });
     await using client = connect({ endpoints: [endpoint] });
     await client.put('k', 'before');
-    await expect.poll(() => readiness(endpoint)).toMatch(/^200/);
+    await expect.poll(() => readinessOf(endpoint)).toMatch(/^200/);
     const watch = client.watch('k');
     const received = watch[Symbol.asyncIterator]().next();
     const later = client.watch('k', { startRevision: 15 })[Symbol.asyncIterator]().next();
@@ -50,7 +45,7 @@ test('a replica that is partitioned serves its copy and says so; later its watch
     for (let i = 0; i < 10; i++) await direct.put('k', `meanwhile ${i}`);
     await direct.compact(12);
     await expect
-      .poll(() => readiness(endpoint))
+      .poll(() => readinessOf(endpoint))
       .toMatch(/^503 [^]*\[-\]upstream failed: replica: \d+ revisions and \d+ ms behind/);
     expect(await valueOf(client, 'k')).toBe('before');
 
@@ -61,7 +56,7 @@ test('a replica that is partitioned serves its copy and says so; later its watch
     }
     await expect(received).rejects.toThrow(CompactedError);
     await expect.poll(() => valueOf(client, 'k')).toBe('meanwhile 9');
-    await expect.poll(() => readiness(endpoint)).toMatch(/^200/);
+    await expect.poll(() => readinessOf(endpoint)).toMatch(/^200/);
     for (let i = 0; i < 4; i++) await client.put('k', `after ${i}`);
     expect((await later).value?.kv.modRevision).toBe(15);
   } finally {
@@ -105,14 +100,14 @@ test.skipIf(!hasEtcd())('it makes a new copy when its upstream was restored from
   await using client = connect({ endpoints: [replica.server.endpoint] });
   await client.put('k', 'saved');
   const saved = join(upstream.dataDir, 'saved.db');
-  await etcdctl('--endpoints', endpoint, 'snapshot', 'save', saved);
+  await run('etcdctl', '--endpoints', endpoint, 'snapshot', 'save', saved);
   for (let i = 0; i < 5; i++) await client.put('k', `lost ${i}`);
   await upstream.server.kill('SIGKILL');
 
   const restored = join(upstream.dataDir, 'restored');
   const peer = `http://127.0.0.1:${UPSTREAM_PORT + 1}`;
   const cluster = ['--initial-cluster', `default=${peer}`, '--initial-advertise-peer-urls', peer];
-  await etcdctl('snapshot', 'restore', saved, '--data-dir', restored, ...cluster);
+  await run(etcdMinor() < 5 ? 'etcdctl' : 'etcdutl', 'snapshot', 'restore', saved, '--data-dir', restored, ...cluster);
   const again = await etcd.start(UPSTREAM_PORT, restored);
   try {
     await expect.poll(() => valueOf(client, 'k')).toBe('saved');

@@ -20,7 +20,7 @@ test('a new cluster from the copy has every key, revision and lease', () =>
     await using direct = connect({ endpoints: [upstream.server.endpoint] });
     for (let i = 0; i < 50; i++) await direct.put(`key/${i % 20}`, `value ${i}`);
     await direct.compact(30);
-    await using replica = await running(replicaOf([upstream.server.endpoint]), REPLICA_PORT);
+    await using replica = await running(replicaOf([upstream.server.endpoint], ['--copy-history']), REPLICA_PORT);
     const lease = await direct.leaseGrant(600);
     await direct.put('leased', 'yes', { lease: lease.id });
     const { revision } = await direct.txn({ success: [put('key/a', '1'), del('key/1'), put('key/b', '2')] });
@@ -53,6 +53,33 @@ test('a new cluster from the copy has every key, revision and lease', () =>
       const { ttl, keys } = await restored.leaseTimeToLive(lease.id, { keys: true });
       expect(ttl).toBeGreaterThan(600);
       expect(keys.map((key) => Buffer.from(key).toString())).toEqual(['leased']);
+    } finally {
+      await rebuilt.kill('SIGKILL');
+    }
+  }));
+
+test('a new cluster continues at the base of a copy that has no record of that revision', () =>
+  withTemporaryDirectory(async (directory) => {
+    await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
+    await using direct = connect({ endpoints: [upstream.server.endpoint] });
+    for (const key of ['a', 'b']) await direct.put(key, '1');
+    const { revision } = await direct.txn({ success: [del('b')] });
+    const state = await stateOf(direct, revision);
+    await using replica = await running(replicaOf([upstream.server.endpoint]), REPLICA_PORT);
+    await Promise.all([replica.server.kill(), upstream.server.kill('SIGKILL')]);
+
+    const peer = `http://127.0.0.1:${UPSTREAM_PORT + 1}`;
+    const server = [
+      `--data-dir=${directory}/new`,
+      `--initial-advertise-peer-urls=${peer}`,
+      `--initial-cluster=default=${peer}`,
+    ];
+    await restoreFile({ file: replica.dataDir, server, bump: 0, checksHash: true, logger: new MemoryLogger() });
+    const rebuilt = await watchraft.start(UPSTREAM_PORT, `${directory}/new`);
+    try {
+      await using restored = connect({ endpoints: [rebuilt.endpoint] });
+      expect(await stateOf(restored, revision)).toEqual(state);
+      expect((await restored.put('c', '1')).revision).toBe(revision + 1);
     } finally {
       await rebuilt.kill('SIGKILL');
     }

@@ -15,6 +15,12 @@ const isEtcdRun = process.env['WATCHRAFT_TEST_UPSTREAM'] === 'etcd';
 export const UPSTREAM: Target = isEtcdRun ? etcd : watchraft;
 export const UPSTREAMS: readonly Target[] = isEtcdRun ? [etcd] : installed();
 
+/** The status and the text of /readyz, without the check that waits for the upstream. */
+export async function readinessOf(endpoint: string): Promise<string> {
+  const response = await fetch(`http://${endpoint}/readyz?exclude=linearizable_read&verbose`);
+  return `${response.status} ${await response.text()}`;
+}
+
 export async function metricOf(endpoint: string, name: string): Promise<number> {
   const text = await (await fetch(`http://${endpoint}/metrics`)).text();
   return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);

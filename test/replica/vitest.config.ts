@@ -6,7 +6,8 @@ import { NEWEST_ETCD } from '../support/etcd-builds.ts';
 
 /** 3.4 is the etcd on the PATH: it has no versioned module. 3.6.5 allows Status to root alone. */
 const VERSIONS = { '3.4': undefined, '3.5': '3.5.21', '3.6': '3.6.5', '3.7': NEWEST_ETCD };
-const FILES = 'test/replica/{auth,cluster-faults,etcdctl,faults,first-copy,lost-cluster,prefix,replica}.test.ts';
+const FILES =
+  'test/replica/{auth,cluster-faults,connection,etcdctl,faults,first-copy,lost-cluster,prefix,readiness,replica}.test.ts';
 const SETUP = ['etcd-version', 'orphaned', 'left-behind'].map((name) => `test/support/${name}.ts`);
 
 export default defineConfig({
