@@ -22,4 +22,3 @@ export { runWithRejoin, type Start, type Volume } from './repair/rejoin.ts';
 export { isAt } from './repair/rejoin-rules.ts';
 export { NO_REPAIRS, type RepairSettings } from './repair/repairs.ts';
 export { restoreSnapshot } from './restore-directory.ts';
-export { nextTick, pause, SLICE_MS, Slices } from './turn.ts';

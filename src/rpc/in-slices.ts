@@ -1,7 +1,7 @@
 /** Long responses are encoded in slices, between which other work runs. */
 
 import type { Clock } from '../base/index.ts';
-import { Slices } from '../node/index.ts';
+import { Slices } from '../scheduler/index.ts';
 
 /**
  * Visits the items from last to first, because messages are written backwards. There may be a million. It looks at the

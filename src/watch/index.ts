@@ -14,5 +14,5 @@ export {
   WatchStream,
 } from './watch-stream.ts';
 export type { Watchable } from './watchable.ts';
-export { type SendTurns, WatchableStore, type WatchableStoreOptions } from './watchable-store.ts';
+export { WatchableStore, type WatchableStoreOptions } from './watchable-store.ts';
 export { PLAIN, type Watcher, type WatcherOptions, type WatcherState, type WatchReader } from './watcher.ts';

@@ -51,13 +51,6 @@ export interface WatchableStoreOptions {
   readonly limits?: WatchLimits | undefined;
 }
 
-/** Streams send in turns. Both are counted since the start. */
-export interface SendTurns {
-  readonly given: number;
-  /** Those given, and one for each stream that waits. */
-  readonly wanted: number;
-}
-
 /** A notification that takes several steps. */
 interface Unfinished {
   readonly steps: Steps<void>;
@@ -69,11 +62,11 @@ interface Unfinished {
 export class WatchableStore implements Watchable {
   readonly limits: WatchLimits;
   /** The sender records these. */
-  readonly delays: WatchLatencies = new WatchLatencies();
+  readonly latencies: WatchLatencies = new WatchLatencies();
   /** The applier consults this. */
   readonly pace: ApplyBackpressure;
-  /** The sender sets this. */
-  sendTurns: SendTurns = { given: 0, wanted: 0 };
+  /** The streams that wait to send. The sender sets this. */
+  sendQueue: { readonly size: number } = { size: 0 };
   readonly #history: History;
   readonly #clock: Clock;
   readonly #states: WatcherStates;
@@ -101,7 +94,7 @@ export class WatchableStore implements Watchable {
     this.pace = new ApplyBackpressure(clock, {
       queued: () => this.#notifier.queued,
       sent: () => this.gauges.eventsTotal,
-      waiting: () => this.sendTurns.wanted - this.sendTurns.given,
+      waiting: () => this.sendQueue.size,
     });
     this.#requests = new ProgressRequests(this.#states, clock, limits.movedMax);
     this.#syncing = new WatcherSync(this.#states, this.#large, clock);

@@ -100,7 +100,7 @@ test('history that was sent does not raise the limit', () => {
 test('a store counts an event for each of its watchers, until it is taken', () => {
   const history = new FakeHistory();
   const store = new WatchableStore(history, new FiniteClock(1));
-  store.sendTurns = { given: 0, wanted: 1 };
+  store.sendQueue = { size: 1 };
   const stream = store.newWatchStream({ peer: '', user: '', readable() {} });
   const watchers = 1024;
   for (let id = 1; id <= watchers; id++) {

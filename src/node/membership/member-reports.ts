@@ -109,7 +109,7 @@ export function reportOf(node: Reporting, clock: Clock): MemberReport {
     events: gauges.eventsTotal,
     watchers: gauges.watchers,
     slowWatchers: gauges.slowWatchers,
-    delays: watchable.delays.counts,
+    delays: watchable.latencies.counts,
     replicas: watchable.replicas(REPLICAS_MAX),
     repairs: repairs?.events ?? [],
     blockedRepairs: repairs?.blocked ?? [],

@@ -27,7 +27,7 @@ import { configurationOf, type MemberChange, type MemberId } from '../../raft/in
 import type { RaftLog } from '../log/raft-log.ts';
 import type { Outcome } from '../member.ts';
 import type { Proposer } from '../propose/proposer.ts';
-import { pause } from '../turn.ts';
+import { pause } from '../../scheduler/index.ts';
 
 /** How long a change waits for connections to a majority, which may take a moment after a start. */
 const CONNECT_MS = 2000;

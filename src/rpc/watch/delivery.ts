@@ -9,7 +9,7 @@
  */
 
 import { type Bytes, STEP_BYTES, Status } from '../../base/index.ts';
-import { type EncodedMessage, piecesOf, streamedMessage } from '../../codec/index.ts';
+import { type EncodedMessage, lengthOf, piecesOf, streamedMessage } from '../../codec/index.ts';
 import type { Scheduler } from '../../scheduler/index.ts';
 import { type EventList, type Watcher, type WatchResponse } from '../../watch/index.ts';
 import { CallError, type Message } from '../../wire/index.ts';
@@ -68,28 +68,28 @@ export class Delivery {
 
   /** Fragments are divided between chunks. All but the last are marked. */
   *#fragments(response: WatchResponse, { id, prevKv }: Watcher): Messages {
-    const head = [this.#encoder.header(response.revision), idField(id)];
-    const bytesMax = head.reduce((left, { length }) => left - length, this.#fragmentBytesMax - FRAGMENT_FIELD.length);
+    const header = this.#encoder.header(response.revision);
+    const bytesMax = this.#fragmentBytesMax - lengthOf([header, idField(id), FRAGMENT_FIELD]);
     let events: Bytes[] = [];
     let bytes = 0;
     for (let position: number | undefined = 0; position !== undefined; ) {
       const chunk = this.#chunk(response, position, prevKv);
       position = chunk.next;
       if (bytes > 0 && chunk.bytes > 0 && bytes + chunk.bytes > bytesMax) {
-        yield [...head, FRAGMENT_FIELD, ...events];
+        yield [header, ...events, idField(id), FRAGMENT_FIELD];
         events = [];
         bytes = 0;
       } else if (position !== undefined) yield;
       events.push(...piecesOf(chunk.events));
       bytes += chunk.bytes;
     }
-    yield [...head, ...events];
+    yield [header, ...events, idField(id)];
   }
 
   *#whole(response: WatchResponse, { id, prevKv }: Watcher): Messages {
     const header = this.#encoder.header(response.revision);
     const first = this.#chunk(response, 0, prevKv);
-    const head = [header, idField(id), ...piecesOf(first.events)];
+    const head = [header, ...piecesOf(first.events), idField(id)];
     if (first.next === undefined) {
       yield head;
       return;

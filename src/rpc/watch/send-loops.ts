@@ -47,9 +47,8 @@ export class SendLoops {
   #sentMs = 0;
   /** Streams that are added by the same work share one reading of the clock. */
   #addedAt: number | undefined;
-  /** Send loops that have run, and that were requested, since the start. */
-  given = 0;
-  wanted = 0;
+  /** The streams that wait. */
+  size = 0;
 
   constructor(clock: Clock, observe: SentObserver) {
     this.scheduler = new Scheduler(clock);
@@ -60,12 +59,12 @@ export class SendLoops {
   /** Queues the stream's send loop. Must not be called again for a stream that is still waiting. */
   add(stream: Sending): void {
     const since = (this.#addedAt ??= this.#clock.now());
-    this.wanted++;
+    this.size++;
     this.scheduler.soon(() => this.#run(stream, since), queueMicrotask);
   }
 
   #run(stream: Sending, since: number): void {
-    this.given++;
+    this.size--;
     const begun = this.#clock.now();
     const hasMore = stream.sendLoop(this.#sent);
     const now = this.#clock.now();
@@ -74,7 +73,7 @@ export class SendLoops {
     if (hasMore) this.add(stream);
     const { control, progress, responses, events } = this.#sent;
     const messages = control + progress + responses;
-    if (messages < OBSERVED_TOGETHER && this.given < this.wanted) return;
+    if (messages < OBSERVED_TOGETHER && this.size > 0) return;
     const seconds = this.#sentMs / 1000 / messages;
     if (control > 0) this.#observe('control', seconds, control, 0, now - since);
     if (progress > 0) this.#observe('progress', seconds, progress, 0, now - since);

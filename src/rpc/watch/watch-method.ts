@@ -16,7 +16,7 @@ export function watchMethod(options: WatchOptions): Method {
   const scheduler = new Scheduler(options.clock);
   const encoder = new ResponseEncoder(options.header);
   const sendLoops = new SendLoops(options.clock, (kind, seconds, messages, events, latencyMs) => {
-    if (events > 0) options.watchable.delays.add(latencyMs, messages);
+    if (events > 0) options.watchable.latencies.add(latencyMs, messages);
     options.observe(kind, seconds, messages, events, latencyMs);
   });
   const delivery = new Delivery(encoder, sendLoops.scheduler, options.requestBytesMax + FRAGMENT_OVERHEAD_BYTES);
@@ -28,7 +28,7 @@ export function watchMethod(options: WatchOptions): Method {
     sendLoops,
     review: new PermissionReview(scheduler),
   };
-  options.watchable.sendTurns = service.sendLoops;
+  options.watchable.sendQueue = sendLoops;
   options.access.onChanged?.(() => service.review.changed());
   return { kind: 'duplex', handler: (stream, call) => new ServerWatchStream(service, stream, call).serve() };
 }

@@ -14,7 +14,7 @@ import {
   type StreamedMessage,
   streamedMessage,
 } from '../../../codec/index.ts';
-import { Slices } from '../../../node/index.ts';
+import { Slices } from '../../../scheduler/index.ts';
 import {
   type CallContext,
   type CallStatus,
