@@ -5,7 +5,7 @@ import { unreachable } from '../base/index.ts';
 import type { OnRejected, TlsPolicy } from '../tls/index.ts';
 import { HeldBytes } from './held-bytes.ts';
 import { HttpServer, type HttpServerOptions } from './http/server.ts';
-import type { Place } from './listen.ts';
+import type { ListenAddress } from './listen.ts';
 import { NativeServer } from './native/server.ts';
 import { PortMux } from './port-mux.ts';
 import type { GrpcServer, GrpcServerOptions, ServeHttp } from './server.ts';
@@ -71,7 +71,7 @@ export class ClientPort {
   }
 
   /** Listens at one more address or Unix socket. Rejects if it is not available. */
-  async listenAt(place: Place, { tls, takesPlain, serves }: Entrance): Promise<{ readonly port: number }> {
+  async listenAt(address: ListenAddress, { tls, takesPlain, serves }: Entrance): Promise<{ readonly port: number }> {
     const mux = new PortMux({
       grpc: (socket) => (serves === 'http' ? socket.destroy() : this.#grpc.accept(socket)),
       http: (socket) => (serves === 'grpc' ? sendElsewhere(socket) : this.#http.accept(socket)),
@@ -81,7 +81,7 @@ export class ClientPort {
       connectionsMax: this.#gate.connectionsMax,
       onRejected: this.#gate.onRejected,
     });
-    const listening = await mux.listenAt(place);
+    const listening = await mux.listenAt(address);
     this.#muxes.push(mux);
     return listening;
   }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { lstat, unlink } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 
-export type Place =
+export type ListenAddress =
   | {
       readonly host: string;
       readonly port: number;
@@ -21,18 +21,18 @@ const [MAJOR = 0, MINOR = 0] = process.versions.node.split('.').map(Number);
 const CAN_SHARE = MAJOR > 23 || (MAJOR === 23 && MINOR >= 1) || (MAJOR === 22 && MINOR >= 12);
 
 /** Resolves to the port; 0 for a Unix socket. Rejects if the address is not available. */
-export async function listenAt(server: Server, place: Place): Promise<number> {
-  if ('held' in place) server.listen(place.held);
-  else await listenAgain(server, place);
+export async function listenAt(server: Server, address: ListenAddress): Promise<number> {
+  if ('held' in address) server.listen(address.held);
+  else await listenAgain(server, address);
   // Rejects at an 'error' event.
   await once(server, 'listening');
-  return 'path' in place ? 0 : (server.address() as AddressInfo).port;
+  return 'path' in address ? 0 : (server.address() as AddressInfo).port;
 }
 
-async function listenAgain(server: Server, place: Exclude<Place, { readonly held: Server }>): Promise<void> {
-  if ('path' in place) await removeLeftOver(place.path);
-  else if (place.reusePort === true && !CAN_SHARE) throw new Error('sharing a port needs Node 22.12 or later');
-  server.listen(place);
+async function listenAgain(server: Server, address: Exclude<ListenAddress, { readonly held: Server }>): Promise<void> {
+  if ('path' in address) await removeLeftOver(address.path);
+  else if (address.reusePort === true && !CAN_SHARE) throw new Error('sharing a port needs Node 22.12 or later');
+  server.listen(address);
 }
 
 /**

@@ -17,7 +17,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { addressOf, type OnRejected, TLS_HANDSHAKE, TlsAcceptor, type TlsPolicy } from '../tls/index.ts';
 import { Connections } from './connections.ts';
-import { listenAt, type Place } from './listen.ts';
+import { type ListenAddress, listenAt } from './listen.ts';
 import { PREFACE } from './native/frame.ts';
 
 /** How long a client may take to show which protocol it speaks. */
@@ -79,8 +79,8 @@ export class PortMux {
   }
 
   /** Rejects if the address is not available. */
-  async listenAt(place: Place): Promise<{ readonly port: number }> {
-    return { port: await listenAt(this.#server, place) };
+  async listenAt(address: ListenAddress): Promise<{ readonly port: number }> {
+    return { port: await listenAt(this.#server, address) };
   }
 
   /**

@@ -24,10 +24,10 @@ import {
   type Replacement,
 } from '../../machine/index.ts';
 import { configurationOf, type MemberChange, type MemberId } from '../../raft/index.ts';
+import { pause } from '../../scheduler/index.ts';
 import type { RaftLog } from '../log/raft-log.ts';
 import type { Outcome } from '../member.ts';
 import type { Proposer } from '../propose/proposer.ts';
-import { pause } from '../../scheduler/index.ts';
 
 /** How long a change waits for connections to a majority, which may take a moment after a start. */
 const CONNECT_MS = 2000;

@@ -4,7 +4,7 @@
 
 import { isSecure, type MemberUrl } from '../../config/index.ts';
 import type { TlsPolicy } from '../../tls/index.ts';
-import type { Entrance, Place } from '../../wire/index.ts';
+import type { Entrance, ListenAddress } from '../../wire/index.ts';
 
 export interface Listening {
   /** The flag that has the URLs. */
@@ -22,7 +22,7 @@ export interface Listening {
  */
 export async function listenAll(
   { flag, urls, policyOf, reusePort }: Listening,
-  open: (place: Place, entrance: Entrance) => Promise<unknown>,
+  open: (place: ListenAddress, entrance: Entrance) => Promise<unknown>,
 ): Promise<void> {
   for (const first of urls.filter((url, at) => urls.findIndex((one) => addressName(one) === addressName(url)) === at)) {
     const same = urls.filter((url) => addressName(url) === addressName(first));
@@ -58,7 +58,7 @@ const addressOf = (host: string): string => (host === 'localhost' ? '127.0.0.1' 
 
 const addressName = (url: MemberUrl): string => (isUnix(url) ? url.host : `${addressOf(url.host)} ${url.port}`);
 
-function placeOf(url: MemberUrl, reusePort: boolean): Place {
+function placeOf(url: MemberUrl, reusePort: boolean): ListenAddress {
   if (url.held !== undefined) return { held: url.held };
   return isUnix(url) ? { path: url.host } : { host: addressOf(url.host), port: url.port, reusePort };
 }

@@ -253,7 +253,7 @@ export class ClientConnection implements FrameSink, CallHost {
     const before = this.#peerSettings;
     this.#peerSettings = settingsAfter(payload, before);
     this.transmitter.acknowledge(FrameType.settings, payload.subarray(0, 0));
-    if (this.#peerSettings.wantsTableSize) this.transmitter.tellTableSize();
+    if (this.#peerSettings.wantsTableSize) this.transmitter.announceTableSize();
     const change = this.#peerSettings.streamWindow - before.streamWindow;
     for (const call of this.#calls.values()) openWindow(call, change);
   }

@@ -417,7 +417,7 @@ export class Connection implements FrameSink, StreamHost {
     const before = this.#peerSettings;
     this.#peerSettings = settingsAfter(payload, before);
     this.transmitter.acknowledge(FrameType.settings, EMPTY);
-    if (this.#peerSettings.wantsTableSize) this.transmitter.tellTableSize();
+    if (this.#peerSettings.wantsTableSize) this.transmitter.announceTableSize();
     const change = this.#peerSettings.streamWindow - before.streamWindow;
     if (change === 0) return;
     for (const stream of this.#streams.all()) {

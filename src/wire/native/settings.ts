@@ -1,4 +1,4 @@
-/** SETTINGS: what the server tells the other end at the beginning, and what it takes from it. */
+/** SETTINGS frames: ours, and those of the other end. */
 
 import {
   ConnectionError,
@@ -41,13 +41,13 @@ function settingsPayload(settings: readonly (readonly [id: number, value: number
   return payload;
 }
 
-/** What the other end's SETTINGS ask of us. */
+/** What the other end's SETTINGS require of us. */
 export interface PeerSettings {
   /** The window of its streams. */
   readonly streamWindow: number;
   /** The most streams that we may have open at a time. */
   readonly streamsMax: number;
-  /** It has once allowed less than HPACK's default table, so it must be told that header blocks use none. */
+  /** It has once allowed less than HPACK's default table, so we must announce that header blocks use none. */
   readonly wantsTableSize: boolean;
 }
 

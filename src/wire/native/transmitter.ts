@@ -138,7 +138,7 @@ export class Transmitter {
   }
 
   /** The other end keeps less than HPACK's default table, and must be informed that we use none. Once is enough. */
-  tellTableSize(): void {
+  announceTableSize(): void {
     this.#tableSize = this.#tableSize === 'sent' ? 'sent' : 'due';
   }
 
