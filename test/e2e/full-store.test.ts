@@ -12,6 +12,9 @@ import { commandOf } from '../../cluster/process/index.ts';
 import { Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { memoryLimitsOf } from '../../src/server/memory-limits.ts';
+import { ServerProcess } from '../../cluster/process/index.ts';
+import { takePorts } from '../support/ports.ts';
+import { running, type Target } from '../support/servers.ts';
 import { startCluster } from '../support/test-cluster.ts';
 import { answerOf, WireClient } from '../support/wire-client.ts';
 
@@ -52,7 +55,7 @@ class Member {
   readonly wire: WireClient;
 
   constructor(endpoint: string) {
-    this.endpoint = `http://${endpoint}`;
+    this.endpoint = `http://${endpoint.replace('http://', '')}`;
     this.wire = new WireClient(Number(new URL(this.endpoint).port));
     onTestFinished(() => this.wire.close());
   }
@@ -201,20 +204,27 @@ function checkPeakMemory(pids: readonly (number | undefined)[]): void {
   });
 }
 
-test.each([1, 3])(
-  '%i full members serve or reject every request over all keys, and stay up',
+const COMMAND = [process.execPath, '--v8-pool-size=0', ...NODE_OPTIONS, ...commandOf(undefined).slice(1)] as const;
+const FLAGS = [`--quota-response-bytes=${RESPONSE_BYTES}`, `--backend-cache-bytes=${LIMITS.cacheBytes}`];
+
+function smallReplicaOf(upstream: readonly string[]): Target {
+  const command = [...COMMAND, 'replica', `--upstream=${upstream.join()}`, ...FLAGS] as const;
+  return { name: 'replica', start: (clientPort, dataDir) => ServerProcess.start({ command, dataDir, clientPort }) };
+}
+
+test.each([
+  { name: 'one member', size: 1, hasReplica: false },
+  { name: 'three members', size: 3, hasReplica: false },
+  { name: 'a replica', size: 1, hasReplica: true },
+])(
+  'a full store serves or rejects every request over all keys, and stays up: $name',
   { timeout: 600_000 },
-  async (size) => {
-    await using cluster = await startCluster({
-      size,
-      flags: [
-        `--quota-memory-bytes=${QUOTA_BYTES}`,
-        `--quota-response-bytes=${RESPONSE_BYTES}`,
-        `--backend-cache-bytes=${LIMITS.cacheBytes}`,
-      ],
-      command: [process.execPath, '--v8-pool-size=0', ...NODE_OPTIONS, ...commandOf(undefined).slice(1)],
-    });
-    const all = cluster.endpoints.map((endpoint) => new Member(endpoint));
+  async ({ size, hasReplica }) => {
+    const flags = [...FLAGS, `--quota-memory-bytes=${QUOTA_BYTES}`];
+    await using cluster = await startCluster({ size, flags, command: COMMAND });
+    await using replica = hasReplica ? await running(smallReplicaOf(cluster.endpoints), takePorts()) : undefined;
+    const endpoints = [...cluster.endpoints, ...(replica === undefined ? [] : [replica.server.endpoint])];
+    const all = endpoints.map((endpoint) => new Member(endpoint));
     const [first, last] = [all[0] as Member, all.at(-1) as Member];
     if (MEMORY_MIB > 0) checkPeakMemory(cluster.members.map(({ pid }) => pid));
     const keys = await fill(first);

@@ -4,7 +4,7 @@
  * certainly not processed is sent again, to the next member if that one was left.
  *
  * The response to a write waits until the write has arrived in the copy, so that any later read here sees it. The
- * response to a compaction waits likewise.
+ * response to a compaction waits likewise. A large response is passed on while it arrives.
  */
 
 import { type Bytes, Status } from '../../base/index.ts';
@@ -15,6 +15,7 @@ import {
   CallError,
   type CallListener,
   type CallStatus,
+  type Message,
   type Method,
   methodOf,
 } from '../../wire/index.ts';
@@ -59,14 +60,27 @@ export function forwarded(options: ForwardOptions, name: string, kind: Method['k
   );
 }
 
-async function forwardUnary(options: ForwardOptions, name: string, request: Bytes, call: CallContext): Promise<Bytes> {
-  const response = await withRetries(options, name, request, call);
-  if (WRITES.has(name)) await options.reached(decodeHeader(response).revision);
-  else if (name === COMPACT) await options.compacted();
-  return response;
+interface UpstreamResponse {
+  readonly message: Message;
+  /** Its first bytes, which have the header. */
+  readonly head: Bytes;
+  /** Stops what is still arriving. */
+  readonly cancel: () => void;
 }
 
-async function withRetries(options: ForwardOptions, name: string, request: Bytes, call: CallContext): Promise<Bytes> {
+async function forwardUnary(options: ForwardOptions, name: string, request: Bytes, call: CallContext): Promise<Message> {
+  const { message, head, cancel } = await withRetries(options, name, request, call);
+  try {
+    if (WRITES.has(name)) await options.reached(decodeHeader(head).revision);
+    else if (name === COMPACT) await options.compacted();
+  } catch (error) {
+    cancel();
+    throw error;
+  }
+  return message;
+}
+
+async function withRetries(options: ForwardOptions, name: string, request: Bytes, call: CallContext): Promise<UpstreamResponse> {
   const { link } = options;
   for (let attempt = 1; ; attempt++) {
     const connection = link.current ?? (await link.connection());
@@ -85,17 +99,19 @@ function unary(
   name: string,
   request: Bytes,
   call: CallContext,
-): Promise<Bytes> {
+): Promise<UpstreamResponse> {
   return new Promise((resolve, reject) => {
     // The caller may have given up while the call waited for a connection.
     if (call.cancelled) throw new CallError(CANCELLED);
     let response: Bytes | undefined;
+    const cancel = (): void => upstream.cancel();
     const listener: CallListener = {
       message: (bytes) => {
         response = bytes;
       },
+      streamed: (message, head) => resolve({ message, head, cancel }),
       ended: (status) => {
-        if (status.code === Status.ok && response !== undefined) resolve(response);
+        if (status.code === Status.ok && response !== undefined) resolve({ message: response, head: response, cancel });
         else reject(new CallError(identity.statusFor(call, status)));
       },
     };

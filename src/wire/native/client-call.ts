@@ -7,17 +7,26 @@
  */
 
 import { type Bytes, Status } from '../../base/index.ts';
-import { lengthOf } from '../../codec/index.ts';
+import { lengthOf, type StreamedMessage, streamedMessage } from '../../codec/index.ts';
 import type { CallStatus, Message } from '../port.ts';
 import { END_OF_STREAM, ErrorCode, WINDOW_BYTES_MAX } from './frame.ts';
+import { IncomingParts } from './incoming-parts.ts';
 import { DATA_FRAME_BYTES_MAX, STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES } from './limits.ts';
 import { MessageReader } from './message-reader.ts';
 import { PREFIX_BYTES, SendQueue } from './send-queue.ts';
 import type { Sender, Transmitter } from './transmitter.ts';
 
+/** A listener with `streamed` gets a response that way once so much of it has arrived. */
+const COLLECTED_BYTES_MAX = 128 * 1024;
+
 /** The events of a call. */
 export interface CallListener {
   message(bytes: Bytes): void;
+  /**
+   * For a unary call: gets a large response of any size while it arrives, instead of `message`. `head` is its first
+   * part. The listener must read all parts or cancel the call.
+   */
+  streamed?(message: StreamedMessage, head: Bytes): void;
   /** A write may follow one that returned false. */
   writable?(): void;
   /** Called once, after everything else. Not called after `cancel`. */
@@ -37,6 +46,8 @@ export class ClientCall implements Sender {
   readonly #host: CallHost;
   readonly #listener: CallListener;
   readonly #reader: MessageReader;
+  /** Set once the response is streamed. */
+  #parts: IncomingParts | undefined;
   readonly #queue = new SendQueue();
   #queueCost = 0;
   #sendWindow: number;
@@ -52,7 +63,7 @@ export class ClientCall implements Sender {
     this.id = id;
     this.#host = host;
     this.#listener = listener;
-    this.#reader = new MessageReader(host.responseBytesMax);
+    this.#reader = new MessageReader(listener.streamed === undefined ? host.responseBytesMax : Number.POSITIVE_INFINITY);
     this.#sendWindow = sendWindow;
   }
 
@@ -115,6 +126,9 @@ export class ClientCall implements Sender {
 
   receive(content: Buffer): void {
     if (this.#isOver) return;
+    if (this.#parts !== undefined) {
+      return this.#parts.add(content) ? undefined : this.#fail(Status.internal, 'a second response to a unary call');
+    }
     this.#reader.give(content);
     for (let message = this.#reader.next(); message !== undefined; message = this.#reader.next()) {
       if (typeof message === 'number') return this.#fail(Status.resourceExhausted, 'an answer that is too large');
@@ -122,7 +136,16 @@ export class ClientCall implements Sender {
       this.#listener.message(message.bytes);
       if (this.#isOver) return undefined;
     }
-    return undefined;
+    const isLarge = this.#listener.streamed !== undefined && this.#reader.waitingBytes >= COLLECTED_BYTES_MAX;
+    return isLarge ? this.#streamResponse() : undefined;
+  }
+
+  #streamResponse(): void {
+    const { unfinished } = this.#reader;
+    if (unfinished === undefined) return this.#fail(Status.internal, 'an answer that is compressed');
+    this.#parts = new IncomingParts(unfinished.length, this);
+    this.#parts.add(unfinished.head);
+    return this.#listener.streamed?.(streamedMessage(unfinished.length, this.#parts), unfinished.head);
   }
 
   /** A DATA frame has ended. */
@@ -178,6 +201,7 @@ export class ClientCall implements Sender {
   #leave(reset: ErrorCode | undefined): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#parts?.end();
     const { transmitter } = this.#host;
     transmitter.forget(this);
     transmitter.queued(-this.#queueCost);
