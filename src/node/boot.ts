@@ -66,6 +66,7 @@ export interface BootOptions {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly catchUpEntries: number;
+  readonly catchUpBytesMax?: number;
   /** Shortens the wait for the first election (--initial-election-tick-advance). */
   readonly fastForward: boolean;
   /** Removes the lost other members and goes on alone (--force-new-cluster). */
@@ -306,6 +307,7 @@ function startLog(owner: LogOwner, id: bigint, found: Stored, parts: LogParts): 
     owner,
     tickMs,
     catchUpEntries: parts.catchUpEntries,
+    catchUpBytesMax: parts.catchUpBytesMax,
     leaderlessMs: parts.settings.proposalTimeoutMs - LEADERLESS_SPARE_MS,
     failpoints: parts.failpoints,
   });

@@ -217,6 +217,7 @@ function bootMember(parts: MemberParts): Promise<BootedNode> {
     tickMs: config.heartbeatMs,
     electionTicks: Math.floor(config.electionMs / config.heartbeatMs),
     catchUpEntries: config.catchUpEntries,
+    catchUpBytesMax: memoryLimitsOf(config).catchUpBytesMax,
     prng: new SeededPrng(randomInt(2 ** 47)),
     fatal: (error) => ending.fail(error),
     failpoints,

@@ -1,7 +1,7 @@
 /**
  * Divides the memory of the machine, or of the container, among all that a server keeps in it:
  *
- *     2 GiB     process 160 MiB | record cache 64 | responses 256 | connections 256 | data 656 | data again 656
+ *     2 GiB     process 160 MiB | cache 64 | log 64 | responses 256 | connections 256 | data 624 | data again 624
  *
  * The data gets half of what is left, because it may double: see node/quota/memory-quota.ts. docs/sizing.md has the
  * measurements.
@@ -12,7 +12,7 @@ import { getHeapStatistics } from 'node:v8';
 import type { NodeSettings } from '../node/index.ts';
 
 const MIB = 1024 * 1024;
-/** Code, V8's heap, the log, LevelDB's buffers, and garbage that is not collected yet. */
+/** Code, V8's heap, the log since the last checkpoint, LevelDB's buffers, and garbage that is not collected yet. */
 const PROCESS_BYTES = 160 * MIB;
 /** The data's part where there is hardly more memory than the process takes. */
 const DATA_FRACTION_MIN = 1 / 8;
@@ -27,6 +27,7 @@ interface Share {
 }
 
 const CACHE: Share = { fraction: 1 / 32, bytesMin: 4 * MIB, bytesMax: 64 * MIB };
+const CATCH_UP: Share = { fraction: 1 / 32, bytesMin: 4 * MIB, bytesMax: 64 * MIB };
 const RESPONSES: Share = { fraction: 1 / 8, bytesMin: 16 * MIB, bytesMax: 2048 * MIB };
 const CONNECTIONS: Share = { fraction: 1 / 8, bytesMin: 32 * MIB, bytesMax: 1024 * MIB };
 
@@ -45,6 +46,8 @@ export interface MemoryFlags {
 export type MemoryLimits = NodeSettings['memory'] & {
   /** For records in the backend's cache. */
   readonly cacheBytes: number;
+  /** For the log entries that are kept for followers that are behind. */
+  readonly catchUpBytesMax: number;
   /** For what a port buffers for all of its clients (wire/held-bytes.ts). */
   readonly connectionBytesMax: number;
 };
@@ -60,13 +63,15 @@ export function memoryLimitsOf(
   const cacheBytes = flags.cacheBytes || share(CACHE);
   const responseBytesMax = flags.responseQuotaBytes || Math.max(share(RESPONSES), 2 * requestBytesMax);
   const connectionBytesMax = Math.max(share(CONNECTIONS), 2 * requestBytesMax);
-  const left = machineBytes - PROCESS_BYTES - cacheBytes - responseBytesMax - connectionBytesMax;
+  const catchUpBytesMax = share(CATCH_UP);
+  const left = machineBytes - PROCESS_BYTES - cacheBytes - catchUpBytesMax - responseBytesMax - connectionBytesMax;
   const dataBytes = Math.floor(Math.max(left / 2, machineBytes * DATA_FRACTION_MIN));
   return {
     bytesMax: memoryQuotaBytes < 0 ? 0 : memoryQuotaBytes || dataBytes,
     heapBytesMax: Math.floor(heapBytes * HEAP_FRACTION),
     responseBytesMax,
     cacheBytes,
+    catchUpBytesMax,
     connectionBytesMax,
   };
 }

@@ -15,15 +15,15 @@ function limitsOf(machineMib: number, flags: Partial<MemoryFlags> = {}): number[
 
 test.each([
   [256, [32, 32, 32, 8]],
-  [512, [104, 64, 64, 16]],
-  [2048, [656, 256, 256, 64]],
-  [8192, [2960, 1024, 1024, 64]],
+  [512, [96, 64, 64, 16]],
+  [2048, [624, 256, 256, 64]],
+  [8192, [2928, 1024, 1024, 64]],
 ])('%i MiB of memory are divided as docs/sizing.md says', (machineMib, expected) => {
   expect(limitsOf(machineMib)).toEqual(expected);
 });
 
 test('what a flag adds to a cache or to responses is taken from the data', () => {
-  expect(limitsOf(2048, { cacheBytes: 164 * MIB, responseQuotaBytes: 356 * MIB })).toEqual([556, 356, 256, 164]);
+  expect(limitsOf(2048, { cacheBytes: 164 * MIB, responseQuotaBytes: 356 * MIB })).toEqual([524, 356, 256, 164]);
 });
 
 test('the quota of the data can be set and turned off', () => {

@@ -42,6 +42,8 @@ export interface RaftLogOptions {
   readonly tickMs: number;
   /** Entries kept for followers that are behind (--snapshot-catchup-entries). */
   readonly catchUpEntries: number;
+  /** The bytes that they may have together. Default: CATCH_UP_BYTES_MAX. */
+  readonly catchUpBytesMax?: number | undefined;
   /** How long proposals and reads wait while there is no leader, or none that is connected. */
   readonly leaderlessMs: number;
   readonly failpoints?: Failpoints | undefined;
@@ -250,12 +252,12 @@ export class RaftLog implements ReplicatedLog {
 
   /** The last entry that nobody needs. The store has all up to `stored`. */
   #releasable(stored: number): number {
-    const { catchUpEntries, transport } = this.#options;
+    const { catchUpBytesMax = CATCH_UP_BYTES_MAX, catchUpEntries, transport } = this.#options;
     // Connected followers get what they lack, whatever its size. For the others, the kept bytes are limited.
     const { configuration, progress } = this.#raft.status();
     const followers = progress.filter(({ id }) => transport.isConnected(id));
     const isAlone = configuration.voters.length + configuration.learners.length === 1;
-    const bytesMax = isAlone ? CATCH_UP_BYTES_ALONE_MAX : CATCH_UP_BYTES_MAX;
+    const bytesMax = isAlone ? CATCH_UP_BYTES_ALONE_MAX : catchUpBytesMax;
     const small = Math.min(this.#raft.indexBefore(stored, bytesMax), ...followers.map(({ match }) => match));
     // A follower that receives a snapshot continues with the entry behind it.
     const behind = followers.filter(({ id, match }) => this.#comesCloser(id, stored - match));
