@@ -8,11 +8,10 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { commandOf } from '../../cluster/process/index.ts';
+import { commandOf, ServerProcess } from '../../cluster/process/index.ts';
 import { Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { memoryLimitsOf } from '../../src/server/memory-limits.ts';
-import { ServerProcess } from '../../cluster/process/index.ts';
 import { takePorts } from '../support/ports.ts';
 import { running, type Target } from '../support/servers.ts';
 import { startCluster } from '../support/test-cluster.ts';
@@ -240,7 +239,7 @@ test.each([
     await expectEqualHashes(all);
 
     const revision = Number((await first.range({})).header?.revision);
-    await first.call('KV/Compact', pb.CompactionRequest, { revision, physical: true }, pb.CompactionResponse);
+    await last.call('KV/Compact', pb.CompactionRequest, { revision, physical: true }, pb.CompactionResponse);
     await expectEqualHashes(all);
     for (const member of all) expect(await member.metric('watchraft_response_memory_bytes')).toBe(0);
   },

@@ -68,7 +68,12 @@ interface UpstreamResponse {
   readonly cancel: () => void;
 }
 
-async function forwardUnary(options: ForwardOptions, name: string, request: Bytes, call: CallContext): Promise<Message> {
+async function forwardUnary(
+  options: ForwardOptions,
+  name: string,
+  request: Bytes,
+  call: CallContext,
+): Promise<Message> {
   const { message, head, cancel } = await withRetries(options, name, request, call);
   try {
     if (WRITES.has(name)) await options.reached(decodeHeader(head).revision);
@@ -80,7 +85,12 @@ async function forwardUnary(options: ForwardOptions, name: string, request: Byte
   return message;
 }
 
-async function withRetries(options: ForwardOptions, name: string, request: Bytes, call: CallContext): Promise<UpstreamResponse> {
+async function withRetries(
+  options: ForwardOptions,
+  name: string,
+  request: Bytes,
+  call: CallContext,
+): Promise<UpstreamResponse> {
   const { link } = options;
   for (let attempt = 1; ; attempt++) {
     const connection = link.current ?? (await link.connection());

@@ -63,7 +63,9 @@ export class ClientCall implements Sender {
     this.id = id;
     this.#host = host;
     this.#listener = listener;
-    this.#reader = new MessageReader(listener.streamed === undefined ? host.responseBytesMax : Number.POSITIVE_INFINITY);
+    this.#reader = new MessageReader(
+      listener.streamed === undefined ? host.responseBytesMax : Number.POSITIVE_INFINITY,
+    );
     this.#sendWindow = sendWindow;
   }
 

@@ -71,7 +71,10 @@ export class MessageReader {
   /** The uncompressed message that has begun to arrive: its length, and its bytes so far. */
   get unfinished(): { readonly length: number; readonly head: Bytes } | undefined {
     if (this.#collectedBytes < PREFIX_BYTES || this.#collected[0] !== 0) return undefined;
-    return { length: readUint32(this.#collected, 1), head: this.#collected.subarray(PREFIX_BYTES, this.#collectedBytes) };
+    return {
+      length: readUint32(this.#collected, 1),
+      head: this.#collected.subarray(PREFIX_BYTES, this.#collectedBytes),
+    };
   }
 
   #nextAsView(): ReadMessage | number | undefined {
