@@ -15,7 +15,7 @@ import { raftId } from '../codec/index.ts';
 import { type ClusterMember, CONFIGURATION_STATE, type Membership } from '../machine/index.ts';
 import type { PeerAddress, PeerTransport } from '../peer/index.ts';
 import { LIMITS_DEFAULT, Raft, type Stored } from '../raft/index.ts';
-import type { DataDirectory, Wal } from '../storage/index.ts';
+import { BackendCorruptError, BackendFailedError, type DataDirectory, type Wal } from '../storage/index.ts';
 import { WatchableStore } from '../watch/index.ts';
 import type { AppliedState } from './apply/applied-state.ts';
 import { SavedIndex } from './apply/saved-index.ts';
@@ -166,7 +166,7 @@ function startTasks(
   const reports = new MemberReports(parts);
   const comparison = new StoreComparison({ ...parts, everyMs: settings.corruptCheckMs });
   comparison.start();
-  const stopRepairs = startRepairs({ ...parts, reports, settings: settings.repair });
+  const stopRepairs = startRepairs({ ...parts, reports, settings: settings.repair, quotaBytes: settings.quotaBytes });
   return {
     reports,
     handlers: {
@@ -209,8 +209,9 @@ async function forgetLog({ backend, machine }: AppliedState, wal: Wal): Promise<
     const { index, term } = await backend.checkpoint();
     const confState = backend.getState(CONFIGURATION_STATE);
     if (confState !== undefined) wal.dropAtClose({ index, term, confState });
-  } catch {
-    // The store has failed, and has said so. The next start needs the log.
+  } catch (error) {
+    // The store has failed, and has reported that. The next start needs the log.
+    if (!(error instanceof BackendFailedError || error instanceof BackendCorruptError)) throw error;
   }
 }
 

@@ -43,6 +43,7 @@ import { KnownPeers } from './membership/known-peers.ts';
 import { MembershipChanges } from './membership/membership-changes.ts';
 import { introduce } from './membership/publish.ts';
 import type { NodeParts } from './node-parts.ts';
+import { mayAddData } from './propose/proposal-cost.ts';
 import { Proposer } from './propose/proposer.ts';
 import { DiskFullTransfer } from './quota/disk-full-transfer.ts';
 import { DiskSpace, type StoredPart } from './quota/disk-space.ts';
@@ -89,6 +90,8 @@ export class Node implements Member, LogOwner {
   readonly #space: DiskSpace;
   readonly #fullLeader: DiskFullTransfer;
   readonly #news: ClusterEventLog;
+  /** Set by --auto-recover-space. Returns what a write that adds data must wait for, if anything. */
+  backpressure: (() => Promise<void> | undefined) | undefined;
   #leader: string | undefined;
   #leaderChanges = 0;
   /** From the membership. Every call needs it, so it is looked up only when the membership changes. */
@@ -351,6 +354,11 @@ export class Node implements Member, LogOwner {
   }
 
   propose(proposal: Proposal): Promise<Outcome> {
+    const space = this.backpressure !== undefined && mayAddData(proposal) ? this.backpressure() : undefined;
+    return space === undefined ? this.#proposeIfFits(proposal) : space.then(() => this.#proposeIfFits(proposal));
+  }
+
+  #proposeIfFits(proposal: Proposal): Promise<Outcome> {
     const isFull = this.#memoryQuota.rejects(proposal) || this.#quota.rejects(proposal);
     return isFull ? Promise.reject(new RequestError('noSpace')) : this.#proposer.propose(proposal);
   }

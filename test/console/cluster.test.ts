@@ -92,7 +92,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     expect((await fetch(new URL('/v3/maintenance/alarm', members.url(0)), { method: 'POST', body })).ok).toBe(true);
     const page = await chromium.open(members.url(0));
     const row = page.getByRole('table', { name: 'Automatic repairs' }).getByRole('row', { name: /disarmed NOSPACE/ });
-    expect(await row.textContent()).toContain('every member has room again');
+    expect(await row.textContent()).toContain('every member has free space again');
     expect(await faultsOf(page)).toEqual([]);
     await close(page);
   });

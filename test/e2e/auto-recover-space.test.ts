@@ -28,8 +28,7 @@ test('a cluster that is filled by history keeps accepting writes, and keeps its 
   await using client = connect({ endpoints: cluster.endpoints });
   let revision = 0;
   for (let bytes = 0; bytes < 3 * QUOTA_BYTES; bytes += VALUE_BYTES) {
-    // A client can outrun the recovery in so small a store. The alarm then ends by itself.
-    await expect.poll(async () => (revision = (await put(client, 'key')) ?? 0), { interval: 10 }).toBeGreaterThan(0);
+    ({ revision } = await client.put('key', randomBytes(VALUE_BYTES)));
   }
   await expect(client.get('key', { revision: 2 })).rejects.toThrow('compacted');
   const quarter = QUOTA_BYTES / 4 / VALUE_BYTES;

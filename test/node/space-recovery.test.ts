@@ -73,6 +73,17 @@ describe('the planner', () => {
     expect(model.settle()).toEqual({ kind: 'idle' });
   });
 
+  test('holds writes back near the quota, unless live data leaves nothing to wait for', () => {
+    const planner = new SpacePlanner({ revisions: 0 });
+    const waits = (disk: number, reclaimable = 0): boolean => planner.needsBackpressure({ disk, reclaimable, memory: 0 });
+    expect([waits(0.89), waits(0.9), waits(1.2, 0.5), waits(1.6, 0.9)]).toEqual([false, true, false, true]);
+    const live = { nowMs: 0, revision: 9, compactRevision: 9, hasHistory: false, isAlarmed: false, reclaimable: 0, memory: 0 };
+    planner.next({ ...live, disk: 0.92 });
+    expect([waits(0.95), waits(0.97)]).toEqual([false, true]);
+    planner.next({ ...live, disk: 0.99 });
+    expect(waits(1)).toBe(false);
+  });
+
   test('does not compact each new revision of a store that is nearly full of live data', () => {
     const model = Object.assign(new Model(), { live: 0.84, revision: 11 });
     expect(model.settle()).toEqual({ kind: 'blocked', by: 'liveData' });

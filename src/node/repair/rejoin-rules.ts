@@ -190,7 +190,8 @@ function isBlank({ verdict, members }: PeerMembers): boolean {
  * majority of the voters lists it and nobody knows its name. That majority would know a name that was committed.
  */
 function decideWithOlder({ request, responses }: Round): Decision {
-  for (const { clusterId, members } of request.loss === 'removed' ? [] : responses) {
+  if (request.loss === 'removed') return { kind: 'notMember', reason: 'it was removed' };
+  for (const { clusterId, members } of responses) {
     const own = members.find((member) => isAt(request.peerUrls, member));
     if (own === undefined) continue;
     const listed = responses.flatMap((response) => response.members.filter(({ id }) => id === own.id));

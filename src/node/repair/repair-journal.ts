@@ -7,7 +7,7 @@ import type { Clock, Logger } from '../../base/index.ts';
 import type { BlockedRepair, RepairEvent } from '../../codec/index.ts';
 
 export type RepairAction = 'rejoin' | 'promote' | 'compact' | 'defragment' | 'disarm';
-export type Repair = 'rejoin' | 'promote' | 'space';
+export type Repair = 'rejoin' | 'promote' | 'space' | 'defragment';
 
 /** Events that are kept for each action, so that frequent compactions do not push out a rejoin. */
 const EVENTS_PER_ACTION_MAX = 5;

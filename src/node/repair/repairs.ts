@@ -12,7 +12,7 @@ import type { Repair } from './repair-journal.ts';
 import type { MinHistory } from './space-planner.ts';
 import { SpaceRecovery, type SpaceRecoveryOptions } from './space-recovery.ts';
 
-/** How often the space is measured. Clients must not be able to use up the headroom in between. */
+/** How often the space is measured. */
 const SPACE_CHECK_MS = 100;
 /** The least pause after a check that has failed. */
 const RETRY_MS = 1000;
@@ -41,22 +41,26 @@ export function startRepairs(options: RepairsOptions): () => void {
   const { clock, electionMs, node, reports, settings } = options;
   const timers = new Map<Repair, Timer>();
   let isStopped = false;
-  const repeat = (repair: Repair, everyMs: number, part: { check(): Promise<void> }, delayMs = everyMs): void => {
+  const repeat = (repair: Repair, everyMs: number, work: () => Promise<void>, delayMs = everyMs): void => {
     const failed = (error: unknown): void => {
       // The member's stop ends whatever is in flight.
       if (isStopped) return;
       if (error instanceof InvariantError) return node.failed(error);
       node.repairs.blocked(repair, messageOf(error));
-      repeat(repair, everyMs, part, Math.max(everyMs, RETRY_MS));
+      repeat(repair, everyMs, work, Math.max(everyMs, RETRY_MS));
     };
-    const check = (): void => void part.check().then(() => repeat(repair, everyMs, part), failed);
+    const check = (): void => void work().then(() => repeat(repair, everyMs, work), failed);
     if (!isStopped) timers.set(repair, clock.after(delayMs, check));
   };
   if (settings.rejoin || settings.promoteLearners) {
-    repeat('promote', electionMs, new LearnerPromotion(node, reports, settings.promoteLearners));
+    const promotion = new LearnerPromotion(node, reports, settings.promoteLearners);
+    repeat('promote', electionMs, () => promotion.check());
   }
   if (settings.recoverSpace) {
-    repeat('space', SPACE_CHECK_MS, new SpaceRecovery({ ...options, minHistory: settings.minHistory }));
+    const recovery = new SpaceRecovery({ ...options, minHistory: settings.minHistory });
+    repeat('space', SPACE_CHECK_MS, () => recovery.check());
+    repeat('defragment', SPACE_CHECK_MS, () => recovery.defragment());
+    node.backpressure = () => recovery.backpressure();
   }
   return () => {
     isStopped = true;

@@ -2,18 +2,23 @@
  * The decisions of --auto-recover-space, without I/O. space-recovery.ts measures, calls `next`, and carries it out.
  *
  * Nobody knows how much a compaction frees before it is done. So a round compacts the oldest history in small steps,
- * measures after each, and stops as soon as there is enough room. Then it defragments.
+ * measures after each, and stops as soon as there is enough space. Then it defragments.
  *
  *     revisions 1000..2600, usage 82 %      compact 1100: 77 %   1200: 71 %   1300: 64 %      defragment
  *
  * A round that runs out of history is blocked, by live data or by the history that must be kept. The next one waits
- * until half of the remaining room is used, for an alarm, or for RETRY_MS. Otherwise watchers would lose each revision
+ * until half of the remaining space is used, for an alarm, or for RETRY_MS. Otherwise watchers would lose each revision
  * right after it is written.
  */
 
 /** Shares of a quota: a round begins at the first, and compacts down to the second. */
 const USAGE_HIGH = 0.8;
 const USAGE_LOW = 0.65;
+/** Writes wait while a round has not kept the usage below this share, or a defragmentation below the second. */
+const USAGE_BACKPRESSURE = 0.9;
+const DISK_BACKPRESSURE = 1.5;
+/** Live data beyond this share leaves nothing to wait for. */
+const USAGE_HOPELESS = 0.99;
 /** A smaller share of the quota does not justify a defragmentation. */
 const RECLAIMABLE_MIN = 1 / 64;
 /** A round divides the history into this many steps, so it compacts at most one of them more than is needed. */
@@ -54,7 +59,14 @@ export class SpacePlanner {
     this.#minHistory = minHistory;
   }
 
-  /** The step before must be finished. */
+  /** Whether writes should wait for the recovery, because they would reach the quota before it has freed space. */
+  needsBackpressure({ disk, memory, reclaimable }: Pick<SpaceReading, 'disk' | 'memory' | 'reclaimable'>): boolean {
+    const threshold = Math.max(USAGE_BACKPRESSURE, this.#blocked?.untilUsage ?? 0);
+    if (threshold >= USAGE_HOPELESS) return false;
+    return Math.max(disk - reclaimable, memory) >= threshold || (disk >= DISK_BACKPRESSURE && reclaimable > 0);
+  }
+
+  /** A compaction must be finished before the next call. A defragmentation may still run. */
   next(reading: SpaceReading): SpaceStep {
     const { compactRevision, disk, hasHistory, memory, nowMs, reclaimable } = reading;
     const limit = this.#limit(reading);
