@@ -32,6 +32,7 @@ import { registerProcessMetrics } from './process-metrics.ts';
 
 export interface MetricsOptions {
   readonly identity: {
+    /** Read at each scrape: a member learns its id when it has opened its log. */
     readonly memberId: bigint;
     /** '3.7.1' */
     readonly serverVersion: string;
@@ -135,7 +136,7 @@ export function createMetrics(options: MetricsOptions): Metrics {
   const range = byOutcome((_, success) => ranges(success));
   const request = byOutcome(registry.histograms(LABELLED.request, ['type', 'success'], LABELLED.request.buckets));
   const methods = registerGrpcMetrics(registry, options.methods, options.extensive);
-  const peers = registerPeerMetrics(registry, options.identity.memberId.toString(16));
+  const peers = registerPeerMetrics(registry, () => options.identity.memberId.toString(16));
   registerProcessMetrics(registry);
   for (const { type, read, ...family } of options.more ?? []) registry.reading(type, family, read);
   for (const { type, ...family } of NEVER.readings) registry.reading(type, family, () => 0);

@@ -59,11 +59,14 @@ class PeerFamilies {
     return numbers;
   }
 
-  /** With a label for each end. */
-  pairs(type: 'counter' | 'gauge', name: string, local: string, help: string): ByPeer {
+  /** With a label for each end. `own` is the number for this member itself, if it has one. */
+  pairs(type: 'counter' | 'gauge', name: string, local: () => string, help: string, own?: number): ByPeer {
     const numbers = new ByPeer();
     const labels = ['Local', 'Remote'];
-    this.#registry.readings(type, { name: `etcd_network_${name}`, help }, labels, () => numbers.samples(local));
+    this.#registry.readings(type, { name: `etcd_network_${name}`, help }, labels, () => [
+      ...(own === undefined ? [] : [[[local(), local()], own] satisfies Sample]),
+      ...numbers.samples(local()),
+    ]);
     return numbers;
   }
 
@@ -78,15 +81,14 @@ class PeerFamilies {
   }
 }
 
-/** `local` is this member's id in hexadecimal. */
-export function registerPeerMetrics(registry: MetricRegistry, local: string): PeerMetrics {
+/** `local` returns this member's id in hexadecimal. */
+export function registerPeerMetrics(registry: MetricRegistry, local: () => string): PeerMetrics {
   const families = new PeerFamilies(registry);
   return { ...linkMetrics(families, local), ...snapshotMetrics(families) };
 }
 
-function linkMetrics(families: PeerFamilies, local: string): LinkMetrics {
-  const known = families.pairs('gauge', 'known_peers', local, '1 for each known member, also for this one.');
-  known.add(local, 1);
+function linkMetrics(families: PeerFamilies, local: () => string): LinkMetrics {
+  const known = families.pairs('gauge', 'known_peers', local, '1 for each known member, also for this one.', 1);
   const active = families.pairs('gauge', 'active_peers', local, '1 for each peer that answers.');
   const broken = families.pairs('counter', 'disconnected_peers_total', local, 'Connections to the peer that broke.');
   const sent = families.numbers('counter', 'peer_sent_bytes_total', 'To', 'Bytes sent to the peer.');

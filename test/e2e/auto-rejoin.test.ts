@@ -96,6 +96,12 @@ test('a corrupt log and outdated copies are moved aside, and a removed member st
   const metrics = (await Promise.all(cluster.members.map(metricsOf))).join();
   expect(metrics).toMatch(/watchraft_repairs_total\{action="rejoin"\} [1-3]/);
 
+  await follower.stop();
+  await follower.start();
+  await expect
+    .poll(() => metricsOf(follower))
+    .toContain(`etcd_server_id{server_id="${(await voterId(client, follower))?.toString(16)}"}`);
+
   await client.memberRemove((await voterId(client, other)) ?? 0n);
   await expect.poll(() => other.state).toBe('down');
   expect(await logOf(other)).toMatch(/"fatal".*permanently removed/);

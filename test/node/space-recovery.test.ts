@@ -75,9 +75,18 @@ describe('the planner', () => {
 
   test('holds writes back near the quota, unless live data leaves nothing to wait for', () => {
     const planner = new SpacePlanner({ revisions: 0 });
-    const waits = (disk: number, reclaimable = 0): boolean => planner.needsBackpressure({ disk, reclaimable, memory: 0 });
+    const waits = (disk: number, reclaimable = 0): boolean =>
+      planner.needsBackpressure({ disk, reclaimable, memory: 0 });
     expect([waits(0.89), waits(0.9), waits(1.2, 0.5), waits(1.6, 0.9)]).toEqual([false, true, false, true]);
-    const live = { nowMs: 0, revision: 9, compactRevision: 9, hasHistory: false, isAlarmed: false, reclaimable: 0, memory: 0 };
+    const live = {
+      nowMs: 0,
+      revision: 9,
+      compactRevision: 9,
+      hasHistory: false,
+      isAlarmed: false,
+      reclaimable: 0,
+      memory: 0,
+    };
     planner.next({ ...live, disk: 0.92 });
     expect([waits(0.95), waits(0.97)]).toEqual([false, true]);
     planner.next({ ...live, disk: 0.99 });

@@ -4,7 +4,7 @@ import { registerPeerMetrics } from '../../src/ops/peer-metrics.ts';
 
 test('each peer has its numbers, and a broken link is counted once', async () => {
   const registry = new MetricRegistry();
-  const peers = registerPeerMetrics(registry, 'a1');
+  const peers = registerPeerMetrics(registry, () => 'a1');
   peers.known('b2');
   peers.active('b2');
   peers.sent('b2', 10);

@@ -1,7 +1,7 @@
 /**
- * --auto-recover-space. Each member measures its own store and memory, and frees space by the steps of space-planner.ts.
- * A compaction goes through the log, so it serves all members; a defragmentation is local. The leader disarms NOSPACE
- * when the members have space again.
+ * --auto-recover-space. Each member measures its own store and memory, and frees space by the steps of
+ * space-planner.ts. A compaction goes through the log, so it serves all members; a defragmentation is local. The leader
+ * disarms NOSPACE when the members have space again.
  *
  * Clients may write faster than space is freed. Then their writes wait for a moment, instead of raising the alarm.
  */
@@ -112,7 +112,11 @@ export class SpaceRecovery {
     const { quotaBytes, state } = this.#options;
     const perByte = quotaBytes > 0 ? 1 / quotaBytes : 0;
     const { backend } = state;
-    return { disk: backend.sizeBytes() * perByte, reclaimable: backend.reclaimableBytes() * perByte, memory: this.#memoryUsage };
+    return {
+      disk: backend.sizeBytes() * perByte,
+      reclaimable: backend.reclaimableBytes() * perByte,
+      memory: this.#memoryUsage,
+    };
   }
 
   #read(): SpaceReading {
@@ -157,7 +161,11 @@ export class SpaceRecovery {
       const request = encodeAlarm({ kind: 'alarm', action: 'deactivate', memberId, alarm: 'nospace' });
       const outcome = await node.propose({ kind: 'alarm', request, by: 'member' });
       if (!outcome.ok) throw new RequestError(outcome.error);
-      node.repairs.done('disarm', `disarmed NOSPACE of member ${raftId(memberId)}`, 'every member has free space again');
+      node.repairs.done(
+        'disarm',
+        `disarmed NOSPACE of member ${raftId(memberId)}`,
+        'every member has free space again',
+      );
     }
     return undefined;
   }

@@ -17,7 +17,10 @@ import type { CallObserver } from '../../wire/index.ts';
 import { NOTHING_YET, storeGauges } from './store-gauges.ts';
 
 /** The sources that are read at each scrape. */
-export type MetricsSource = Pick<Parameters<typeof createMetrics>[0], 'live' | 'alarms' | 'disks' | 'repairs'>;
+export type MetricsSource = Pick<Parameters<typeof createMetrics>[0], 'live' | 'alarms' | 'disks' | 'repairs'> & {
+  /** The id in the log. That of the flags is wrong for a member that was replaced or added. */
+  readonly memberId?: bigint;
+};
 
 export interface MemberMetrics {
   readonly metrics: Metrics;
@@ -96,7 +99,9 @@ export function memberMetrics(options: MemberMetricsOptions): MemberMetrics {
   let source: MetricsSource | undefined;
   const metrics = createMetrics({
     identity: {
-      memberId: identity.memberId,
+      get memberId() {
+        return source?.memberId ?? identity.memberId;
+      },
       serverVersion: SERVER_VERSION,
       clusterVersion: CLUSTER_VERSION.split('.').slice(0, 2).join('.'),
       runtimeVersion: process.version,
@@ -197,6 +202,7 @@ function callObserver(metrics: Metrics, { clock, logger, warningMs }: MemberMetr
 export function metricsOf(booted: BootedNode): MetricsSource {
   const { node } = booted;
   return {
+    memberId: node.memberId,
     live: () => live(booted),
     alarms: () => node.status().alarms,
     disks: () => node.status().disks,
