@@ -2,6 +2,7 @@
 /** The program's entry: chooses the command. Each command loads only what it needs. */
 
 import { writeSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import type { Runtime } from '../config/index.ts';
 import { readText } from '../config/index.ts';
 import { enableCompileCache } from './compile-cache.ts';
@@ -33,6 +34,7 @@ const IO: ProgramIo = {
   readFile: readText,
   out: (text) => void writeSync(STDOUT, text),
   err: (text) => void writeSync(STDERR, text),
+  isTerminal: isatty(STDERR),
 };
 
 async function main(): Promise<number> {
@@ -49,6 +51,8 @@ async function main(): Promise<number> {
   if (process.argv[2] === 'snapshot') return await snapshot(process.argv.slice(3));
   const program = runtime(manifest);
   if (process.argv[2] === 'replica') return await replica(process.argv.slice(3), program);
+  if (process.argv[2] === 'archive') return await archive(process.argv.slice(3), program);
+  if (process.argv[2] === 'revert') return await revert(process.argv.slice(3));
   return await member(process.argv.slice(2), program);
 }
 
@@ -65,6 +69,16 @@ async function snapshot(argv: readonly string[]): Promise<number> {
 async function replica(argv: readonly string[], program: Runtime): Promise<number> {
   const { replicaCommand } = await import('./replica-command.ts');
   return await replicaCommand(argv, program, IO);
+}
+
+async function archive(argv: readonly string[], program: Runtime): Promise<number> {
+  const { archiveCommand } = await import('./archive/archive-command.ts');
+  return await archiveCommand(argv, program, IO);
+}
+
+async function revert(argv: readonly string[]): Promise<number> {
+  const { revertCommand } = await import('./archive/revert-command.ts');
+  return await revertCommand(argv, IO);
 }
 
 process.exitCode = await main();

@@ -7,4 +7,6 @@ export interface ProgramIo {
   readonly readFile: (path: string) => string;
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
+  /** Whether `err` writes to a terminal. */
+  readonly isTerminal?: boolean;
 }

@@ -1,6 +1,8 @@
 /** Flags, environment variables and files as typed configuration. Start at flags/flag-table.ts, then parse.ts. */
 
+export { ARCHIVE_USAGE, type ArchiveConfig, archiveConfig } from './archive-config.ts';
 export { type JwtConfig } from './auth-config.ts';
+export { countOf, readCommandFlags } from './command-flags.ts';
 export { type ClusterDiscovery, type DiscoveryTls, type DnsDiscovery } from './discovery-config.ts';
 export { type Environment } from './flags/environment.ts';
 export { type Flag } from './flags/flag.ts';
@@ -13,8 +15,10 @@ export { isSecure, type MemberUrl, parseUrls } from './flags/url.ts';
 export { type Runtime } from './flags/usage.ts';
 export { clusterIdOf, memberIdOf } from './member-id.ts';
 export { configured, type Parsed, parse } from './parse.ts';
+export type { UpstreamConfig } from './replica-config.ts';
 export { type ReplicaConfig, replicaConfig } from './replica-config.ts';
 export { REPLICA_USAGE, sharedFlags } from './replica-flags.ts';
+export { REVERT_USAGE, type RevertConfig, revertConfig } from './revert-config.ts';
 export {
   bootstrapProblem,
   type InitialMember,

@@ -14,6 +14,9 @@ export interface ReplicaConfig extends Omit<ReplicaFlags, 'rest'> {
   readonly notes: readonly Note[];
 }
 
+/** What a connection to the upstream needs. */
+export type UpstreamConfig = Pick<ReplicaConfig, 'endpoints' | 'credentials' | 'files' | 'server'>;
+
 export interface ReplicaSources {
   readonly environment: Environment;
   readonly readFile: (path: string) => string;
@@ -26,12 +29,20 @@ export function replicaConfig(
   { environment, readFile }: ReplicaSources,
 ): ReplicaConfig {
   const { rest, ...own } = readReplicaFlags(argv, environment, readFile);
-  const parsed = parse(rest, environment, readFile, runtime);
-  if (parsed.kind === 'serve') {
-    const itself = parsed.config.listenClientUrls.find(({ text }) => own.endpoints.includes(text));
-    if (itself !== undefined) throw new ConfigError(`--upstream: ${itself.text} is where the replica itself listens`);
-    return { ...own, server: parsed.config, attributes: attributesIn(parsed.config), notes: parsed.notes };
-  }
+  const parsed = serverConfigOf(rest, runtime, { environment, readFile });
+  const itself = parsed.config.listenClientUrls.find(({ text }) => own.endpoints.includes(text));
+  if (itself !== undefined) throw new ConfigError(`--upstream: ${itself.text} is where the replica itself listens`);
+  return { ...own, server: parsed.config, attributes: attributesIn(parsed.config), notes: parsed.notes };
+}
+
+/** Reads the flags that a command shares with a member. Throws ConfigError. */
+export function serverConfigOf(
+  argv: readonly string[],
+  runtime: Runtime,
+  { environment, readFile }: ReplicaSources,
+): { readonly config: ServerConfig; readonly notes: readonly Note[] } {
+  const parsed = parse(argv, environment, readFile, runtime);
+  if (parsed.kind === 'serve') return parsed;
   const problem = parsed.stderr.split('\n')[0] || parsed.notes.map(({ fields }) => String(fields['error'])).join('; ');
   throw new ConfigError(problem.replace(/\. See .*$/, ''));
 }

@@ -1,13 +1,13 @@
 /** Connects a replica to its upstream, as its flags describe it, and reports an upstream that cannot be used. */
 
 import type { Clock, Logger } from '../base/index.ts';
-import type { ReplicaConfig } from '../config/index.ts';
+import type { UpstreamConfig } from '../config/index.ts';
 import { channelOpener, type LogThrottle, type PeerTls } from '../peer/index.ts';
 import { type Problem, Upstream } from '../replica/index.ts';
 import { Credentials } from '../tls/index.ts';
 
 export interface OpenUpstreamOptions {
-  readonly config: ReplicaConfig;
+  readonly config: UpstreamConfig;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly logThrottle: LogThrottle;

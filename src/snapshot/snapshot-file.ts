@@ -46,13 +46,20 @@ parentPort.postMessage(hash.digest('hex'));
 /** The copy in a replica's data directory, as the chunks of an etcd snapshot. */
 export type ReplicaCopy = (path: string) => AsyncIterable<Bytes>;
 
+/** A snapshot that `build` writes into an empty temporary file. `name` is for messages. */
+interface BuiltSnapshot {
+  readonly name: string;
+  readonly build: (file: FileHandle) => Promise<void>;
+}
+
 /** Opens the file for `read`, and closes it. Errors about its content name the file. */
 export async function withSnapshotFile<T>(
-  path: string,
+  source: string | BuiltSnapshot,
   replicaCopy: ReplicaCopy,
   read: (file: SnapshotFile) => Promise<T>,
 ): Promise<T> {
-  const file = await SnapshotFile.open(path, replicaCopy);
+  const path = typeof source === 'string' ? source : source.name;
+  const file = await (typeof source === 'string' ? SnapshotFile.open(path, replicaCopy) : SnapshotFile.built(source));
   try {
     return await read(file);
   } catch (error) {
@@ -98,6 +105,12 @@ export class SnapshotFile {
       await handle.close();
       throw error;
     }
+  }
+
+  /** To be closed. */
+  static async built({ name, build }: BuiltSnapshot): Promise<SnapshotFile> {
+    const handle = await unnamedFile(build);
+    return new SnapshotFile(name, handle, (await handle.stat()).size, false);
   }
 
   close(): Promise<void> {

@@ -55,7 +55,10 @@ test('a snapshot in the first format restores whole: history, leases, users and 
 async function command(...argv: string[]): Promise<[code: number, text: string]> {
   const said: string[] = [];
   const say = (text: string): void => void said.push(text);
-  return [await snapshotCommand(argv, { logger: SILENT_LOGGER, out: say, err: say }), said.join('')];
+  return [
+    await snapshotCommand(argv, { logger: SILENT_LOGGER, environment: {}, readFile: () => '', out: say, err: say }),
+    said.join(''),
+  ];
 }
 
 test('switches take a value, as those of etcdutl do', async () => {

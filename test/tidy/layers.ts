@@ -4,6 +4,7 @@
  *     cli  embedded
  *     server
  *     config
+ *     archive
  *     replica
  *     rpc       client (no server code)          console (nothing: it runs in browsers and knows the protocol only)
  *     node
@@ -31,6 +32,7 @@ const LEVELS: readonly (readonly string[])[] = [
   ['node'],
   ['rpc', 'client', 'console'],
   ['replica'],
+  ['archive'],
   ['config'],
   ['server'],
   ['cli', 'embedded'],
@@ -56,6 +58,8 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   '@grpc/grpc-js': ['wire', 'client'],
   '@node-rs/crc32': ['codec'],
   '@preact/signals': ['console'],
+  'age-encryption': ['archive'],
+  aws4fetch: ['archive'],
   bcryptjs: ['rpc'],
   'classic-level': ['storage'],
   diff: ['console'],

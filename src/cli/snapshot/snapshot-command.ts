@@ -8,9 +8,11 @@
  *         [--bump-revision N --mark-compacted] [--skip-hash-check]
  */
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Logger, messageOf } from '../../base/index.ts';
-import { parseValue } from '../../config/index.ts';
+import { ConfigError, parseValue } from '../../config/index.ts';
 import { createLogger } from '../../ops/index.ts';
 import type { ProgramIo } from '../program-io.ts';
 import { restoreFile } from './snapshot-restore.ts';
@@ -29,6 +31,13 @@ export const SNAPSHOT_USAGE = `Usage:
     Each member of the new cluster is made from the same file. For a copy of
     etcd's member/snap/db, which has no hash, give --skip-hash-check. <file> may
     also be the data directory of a replica that does not run.
+
+  watchraft snapshot restore <archive> --data-dir <path> ... | --to-file <path>
+      [--at-revision <n> [--history <n>] | --at-time <time>] [--identity <file>]
+    The same from a point of an archive, a directory or s3://bucket/prefix; by
+    default from the newest. --to-file writes an etcd snapshot file instead.
+    A time is like '2026-12-26 09:30' (local), '2026-12-26T09:30:00Z' or
+    '15m ago'. --identity is the age key file for an encrypted archive.
 `;
 
 /** etcdutl's exit codes. */
@@ -40,10 +49,8 @@ const FORMATS = ['simple', 'table', 'json', 'fields'] as const;
 /** The command line is invalid. */
 class UsageError extends Error {}
 
-export interface CommandIo {
+export interface CommandIo extends ProgramIo {
   readonly logger: Logger;
-  readonly out: (text: string) => void;
-  readonly err: (text: string) => void;
 }
 
 /** Runs the command in a process that does nothing else. */
@@ -55,21 +62,39 @@ export function snapshotProgram(argv: readonly string[], io: ProgramIo): Promise
 }
 
 /** `argv` begins after the word `snapshot`. Resolves to the exit code. */
-export async function snapshotCommand(argv: readonly string[], { logger, out, err }: CommandIo): Promise<number> {
+export async function snapshotCommand(argv: readonly string[], io: CommandIo): Promise<number> {
+  const { out, err } = io;
   if (argv.includes('--help') || argv.includes('-h')) {
     out(SNAPSHOT_USAGE);
     return 0;
   }
   try {
-    const { verb, file, values, server } = read(argv);
-    if (verb === 'restore') await restoreFile({ file, server, logger, ...restoreOptions(values) });
-    else out(await snapshotStatus(file, formatOf(values['write-out'])));
+    const line = read(argv);
+    if (line.verb === 'restore') await restore(line, io);
+    else out(await snapshotStatus(line.file, formatOf(line.values['write-out'])));
     return 0;
   } catch (error) {
-    const isBadLine = error instanceof UsageError || error instanceof TypeError;
+    const isBadLine = error instanceof UsageError || error instanceof ConfigError || error instanceof TypeError;
     err(`Error: ${messageOf(error)}\n${isBadLine ? `\n${SNAPSHOT_USAGE}` : ''}`);
     return isBadLine ? EXIT_BAD_ARGUMENTS : EXIT_ERROR;
   }
+}
+
+async function restore({ file, values, server }: Line, io: CommandIo): Promise<void> {
+  const request = { file, server, logger: io.logger, ...restoreOptions(values) };
+  const { 'at-revision': revision, 'at-time': time, history, identity, 'to-file': toFile } = values;
+  const hasArchiveFlag = [revision, time, history, identity, toFile].some((value) => value !== undefined);
+  if (!hasArchiveFlag && !file.includes('://') && !existsSync(join(file, 'archive.json'))) {
+    return await restoreFile(request);
+  }
+  const { buildSnapshot, saveSnapshot } = await import('../archive/archive-restore.ts');
+  const point = { location: file, revision, time, history, identity };
+  if (toFile === undefined) {
+    // The restore bumps the revision, as it does for any snapshot.
+    return await restoreFile({ ...request, build: (handle) => buildSnapshot(point, { handle, bump: 0 }, io) });
+  }
+  if (server.length > 0) throw new UsageError(`--to-file makes no member, so ${server[0]} does not apply`);
+  await saveSnapshot(point, toFile, request.bump, io);
 }
 
 /** Flags with the same meaning as for a server. */
@@ -110,6 +135,11 @@ function read(argv: readonly string[]): Line {
       'bump-revision': text,
       'mark-compacted': text,
       'skip-hash-check': text,
+      'at-revision': text,
+      'at-time': text,
+      history: text,
+      identity: text,
+      'to-file': text,
       // A flag of etcdutl without effect: the file is read in pieces, not mapped into memory.
       'initial-memory-map-size': text,
       'write-out': { type: 'string', short: 'w' },
@@ -117,6 +147,7 @@ function read(argv: readonly string[]): Line {
   });
   const [verb, file, ...rest] = positionals;
   if (verb !== 'status' && verb !== 'restore') throw new UsageError('snapshot status or snapshot restore is wanted');
+  if (rest.length > 0 && values['at-time'] !== undefined) throw new UsageError('put quotes around the time');
   if (file === undefined || rest.length > 0) throw new UsageError(`snapshot ${verb} requires exactly one argument`);
   const server = SERVER_FLAGS.flatMap((name) => (values[name] === undefined ? [] : [`--${name}=${values[name]}`]));
   return { verb, file, values, server };

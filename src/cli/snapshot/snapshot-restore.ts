@@ -3,7 +3,7 @@
  * cluster.
  */
 
-import { mkdir, readdir, rm } from 'node:fs/promises';
+import { type FileHandle, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from '../../base/index.ts';
 import { RealClock } from '../../clock/index.ts';
@@ -20,6 +20,8 @@ const LOG_BYTES: number = 1024 * 1024;
 
 export interface RestoreRequest {
   readonly file: string;
+  /** Writes the snapshot into an empty temporary file. If this is given, `file` only names the source. */
+  readonly build?: (file: FileHandle) => Promise<void>;
   /** Flags of a server: where its data is, who it is, and who the others are. */
   readonly server: readonly string[];
   /** By how much the revision goes up; 0: not at all. */
@@ -29,13 +31,13 @@ export interface RestoreRequest {
 }
 
 /** Rejects with what is wrong, and leaves nothing behind then. */
-export async function restoreFile({ file, server, bump, checksHash, logger }: RestoreRequest): Promise<void> {
+export async function restoreFile({ file, build, server, bump, checksHash, logger }: RestoreRequest): Promise<void> {
   const config = configOf(server);
   const problem = bootstrapProblem(config);
   if (problem !== undefined) throw new Error(problem);
   const { dataDirectory } = config;
   await emptyPlaces(config);
-  await withSnapshotFile(file, replicaCopy, async (snapshot) => {
+  await withSnapshotFile(build === undefined ? file : { name: file, build }, replicaCopy, async (snapshot) => {
     // Again, because a member may have started there while the file was unpacked.
     const places = await emptyPlaces(config);
     await reserve(dataDirectory);

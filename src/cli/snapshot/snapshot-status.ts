@@ -54,7 +54,7 @@ function told(status: Status, format: StatusFormat): string {
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];
 
 /** '2.1 MB': thousands, one digit behind the point below ten. A half is rounded to the even number, as etcdutl does. */
-function sizeText(bytes: number): string {
+export function sizeText(bytes: number): string {
   const power = bytes < 10 ? 0 : Math.min(UNITS.length - 1, Math.floor(Math.log10(bytes) / 3));
   const value = Math.floor((bytes / 1000 ** power) * 10 + 0.5) / 10;
   if (bytes >= 10 && value < 10) return `${value.toFixed(1)} ${UNITS[power]}`;

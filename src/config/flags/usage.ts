@@ -15,6 +15,13 @@ export const USAGE = `Usage:
   watchraft snapshot restore <file> [flags]
     Show what a saved snapshot has; make a member's data from it.
 
+  watchraft archive --upstream <urls> --to <archive> [flags]
+  watchraft archive status <archive>
+    Back up a cluster continuously; 'snapshot restore' restores any point.
+
+  watchraft revert --prefix <prefix> --to-revision <n> [flags]
+    Put the keys of one prefix back to an earlier point.
+
   watchraft --version
     Show the version.
 

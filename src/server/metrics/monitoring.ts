@@ -41,15 +41,19 @@ export interface Monitoring {
 }
 
 /** Opens the addresses for metrics. Rejects if it cannot listen at one of them; then none is open. */
-export async function serveMonitoring(options: MonitoringOptions): Promise<Monitoring> {
-  const { config, tls } = options;
-  const server = new HttpServer(httpOptions(options));
+export function serveMonitoring(options: MonitoringOptions): Promise<Monitoring> {
+  return serveRoutes(options.config, httpOptions(options), options.tls);
+}
+
+/** The same with any routes. Without `tls`, no address may be https://. */
+export async function serveRoutes(config: ServerConfig, http: HttpServerOptions, tls?: MemberTls): Promise<Monitoring> {
+  const server = new HttpServer(http);
   const ports: PortMux[] = [];
   const close = async (graceMs: number): Promise<void> => {
     await Promise.all([...ports.map((port) => port.close()), server.close(graceMs)]);
   };
   try {
-    const policyOf = (url: MemberUrl): TlsPolicy | undefined => tls.policyOf('client', url);
+    const policyOf = (url: MemberUrl): TlsPolicy | undefined => tls?.policyOf('client', url);
     await listenAll(
       { flag: 'listen-metrics-urls', urls: config.listenMetricsUrls, policyOf, reusePort: config.reusePort },
       async (place, entrance) => {
@@ -57,7 +61,7 @@ export async function serveMonitoring(options: MonitoringOptions): Promise<Monit
           ...entrance,
           grpc: (socket) => socket.destroy(),
           http: (socket) => server.accept(socket),
-          onRejected: tls.refused('client'),
+          onRejected: tls?.refused('client'),
         });
         await port.listenAt(place);
         ports.push(port);

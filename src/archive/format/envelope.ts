@@ -1,0 +1,82 @@
+/**
+ * The envelope of every base part and changes file:
+ *
+ *     {"name":"000001/changes/…","encrypted":false,"fingerprint":{…}}\n     header, never encrypted
+ *     gzip(content), or age(gzip(content))
+ *     SHA-256 of all that precedes, 32 bytes
+ *
+ * The checksum is outside the encryption, so a file can be verified without the key.
+ */
+
+import { createHash } from 'node:crypto';
+import { promisify } from 'node:util';
+import { constants, gunzip, gzip } from 'node:zlib';
+import { type Bytes, equalBytes, messageOf } from '../../base/index.ts';
+import type { Decrypt, Encrypt } from './encryption.ts';
+import type { Fingerprint } from './fingerprint.ts';
+
+const CHECKSUM_BYTES = 32;
+const LINE_FEED = 0x0a;
+/** With zlib's default of 16 kB, each file would take hundreds of round trips to the thread pool. */
+const ZLIB_CHUNK_BYTES = 256 * 1024;
+
+/** A file of the archive is missing or corrupt. */
+export class ArchiveFileError extends Error {
+  override readonly name = 'ArchiveFileError';
+  readonly file: string;
+
+  constructor(file: string, problem: string, options?: ErrorOptions) {
+    super(`${file} ${problem}`, options);
+    this.file = file;
+  }
+}
+
+export interface Header {
+  /** The file's own name, so that a file that was copied over another one is noticed. */
+  readonly name: string;
+  readonly encrypted: boolean;
+  /** The fingerprint of the file's newest revision. */
+  readonly fingerprint: Fingerprint;
+}
+
+export interface Envelope extends Header {
+  readonly body: Bytes;
+}
+
+export async function seal(
+  { name, fingerprint }: Omit<Header, 'encrypted'>,
+  content: Bytes,
+  encrypt: Encrypt | undefined,
+): Promise<Bytes> {
+  const header: Header = { name, encrypted: encrypt !== undefined, fingerprint };
+  const line = Buffer.from(`${JSON.stringify(header)}\n`);
+  const packed = await promisify(gzip)(content, { level: constants.Z_BEST_SPEED, chunkSize: ZLIB_CHUNK_BYTES });
+  const body = encrypt === undefined ? packed : await encrypt(packed);
+  return Buffer.concat([line, body, createHash('sha256').update(line).update(body).digest()]);
+}
+
+/** Verifies the checksum and the name. Throws ArchiveFileError. */
+export function openEnvelope(name: string, file: Bytes): Envelope {
+  const end = Math.max(0, file.length - CHECKSUM_BYTES);
+  if (!equalBytes(createHash('sha256').update(file.subarray(0, end)).digest(), file.subarray(end))) {
+    throw new ArchiveFileError(name, 'is corrupt: its checksum does not match');
+  }
+  const lineEnd = file.indexOf(LINE_FEED);
+  const header = JSON.parse(Buffer.from(file.subarray(0, lineEnd)).toString()) as Header;
+  if (header.name !== name) throw new ArchiveFileError(name, `is corrupt: it is a copy of ${header.name}`);
+  return { ...header, body: file.subarray(lineEnd + 1, end) };
+}
+
+/** Decrypts and decompresses. Rejects with ArchiveFileError, or with an Error if the key is missing or wrong. */
+export async function contentOf({ name, encrypted, body }: Envelope, decrypt: Decrypt | undefined): Promise<Buffer> {
+  let packed = body;
+  if (encrypted) {
+    if (decrypt === undefined) throw new Error('the archive is encrypted: give the age key file with --identity');
+    packed = await decrypt(body).catch((cause: unknown) => {
+      throw new Error(`${name} cannot be decrypted with the keys in --identity: ${messageOf(cause)}`, { cause });
+    });
+  }
+  return await promisify(gunzip)(packed, { chunkSize: ZLIB_CHUNK_BYTES }).catch((cause: unknown) => {
+    throw new ArchiveFileError(name, `is corrupt: ${messageOf(cause)}`, { cause });
+  });
+}

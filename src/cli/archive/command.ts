@@ -1,0 +1,86 @@
+/** What the commands that read an archive share: help, errors, the choice of a point, and a progress line. */
+
+import {
+  type Archive,
+  decryptWith,
+  openArchive,
+  openTarget,
+  type Progress,
+  parseTime,
+  type Wanted,
+} from '../../archive/index.ts';
+import { messageOf } from '../../base/index.ts';
+import { ConfigError, countOf } from '../../config/index.ts';
+import type { ProgramIo } from '../program-io.ts';
+
+export const EXIT_ERROR = 1;
+const EXIT_BAD_FLAGS = 2;
+
+interface Command {
+  readonly name: string;
+  readonly usage: string;
+  readonly argv: readonly string[];
+  readonly io: ProgramIo;
+}
+
+/** Resolves to the exit code. */
+export async function runCommand({ name, usage, argv, io }: Command, run: () => Promise<number>): Promise<number> {
+  if (argv.some((word) => /^--?h(?:elp)?$/.test(word))) {
+    io.out(usage);
+    return 0;
+  }
+  try {
+    return await run();
+  } catch (error) {
+    const isBadLine = error instanceof ConfigError;
+    io.err(`Error: ${messageOf(error)}${isBadLine ? `. See 'watchraft ${name} --help'.` : ''}\n`);
+    return isBadLine ? EXIT_BAD_FLAGS : EXIT_ERROR;
+  }
+}
+
+/** `identity` is the path of an age key file. */
+export async function archiveAt(location: string, identity: string | undefined, io: ProgramIo): Promise<Archive> {
+  const decrypt = identity === undefined ? undefined : await decryptWith(io.readFile(identity));
+  return await openArchive(openTarget(location, io), decrypt);
+}
+
+/** The point in the flags --at-revision and --at-time, or --to-revision and --to-time. Throws ConfigError. */
+export function wantedPoint(
+  word: 'at' | 'to',
+  { revision, time, history }: Readonly<Record<'revision' | 'time' | 'history', string | undefined>>,
+): Wanted {
+  if (revision !== undefined && time !== undefined) {
+    throw new ConfigError(`give --${word}-revision or --${word}-time, not both`);
+  }
+  if (revision !== undefined) {
+    const inHistory = history === undefined ? undefined : countOf('history', history);
+    return { kind: 'revision', revision: countOf(`${word}-revision`, revision), history: inHistory };
+  }
+  if (history !== undefined) throw new ConfigError(`--history needs --${word}-revision`);
+  try {
+    return time === undefined ? { kind: 'newest' } : { kind: 'time', time: parseTime(time, Date.now()) };
+  } catch (cause) {
+    throw new ConfigError(`--${word}-time: ${messageOf(cause)}`, { cause });
+  }
+}
+
+const CLEAR_LINE = '\r\u001b[K';
+
+/** Runs `work` with a progress line on standard error, if that is a terminal. The line is erased at the end. */
+export async function withProgress<T>(io: ProgramIo, work: (progress: Progress) => Promise<T>): Promise<T> {
+  let shown = '';
+  try {
+    return await work((step, done, total) => {
+      const line = `${step}: ${Math.floor((100 * done) / Math.max(total, 1))}%`;
+      if (io.isTerminal !== true || line === shown) return;
+      shown = line;
+      // The cursor returns to the start, so that a warning overwrites the line.
+      io.err(`${CLEAR_LINE}${line}\r`);
+    });
+  } finally {
+    if (shown !== '') io.err(CLEAR_LINE);
+  }
+}
+
+/** '1 key', '2 keys'. */
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;

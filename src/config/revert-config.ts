@@ -1,0 +1,90 @@
+/** The flags of `watchraft revert`. Those for the connection are etcdctl's, and so are their variables. */
+
+import type { Bytes } from '../base/index.ts';
+import type { TransportOptions } from '../client/index.ts';
+import { countOf, readCommandFlags } from './command-flags.ts';
+import { ConfigError } from './flags/note.ts';
+import type { ReplicaSources } from './replica-config.ts';
+
+export const REVERT_USAGE = `Usage:
+
+  watchraft revert --prefix <prefix> --to-revision <n> [--from <archive>] [--apply]
+  watchraft revert --prefix <prefix> --to-time <time> --from <archive> [--apply]
+    Put the keys of one prefix of a live cluster back to an earlier point, with
+    ordinary writes. A key that changes meanwhile is left alone.
+
+  --apply
+    Write. Without it, the command only prints what would change.
+  --from ''
+    An archive to read the point from. Default: the cluster's own history.
+  --to-time ''
+    Like '2026-12-26 09:30' (local time), '2026-12-26T09:30:00Z' or '15m ago'.
+  --history ''
+    Which history of the archive is meant, if it has the revision twice.
+  --identity ''
+    The age key file for an encrypted archive.
+  --max-txn-ops '128'
+    The cluster's limit on the operations in one transaction.
+
+As for etcdctl, also as variables such as ETCDCTL_ENDPOINTS:
+  --endpoints '127.0.0.1:2379', --user, --password, --cacert, --cert, --key
+`;
+
+const OWN_FLAGS = ['prefix', 'to-revision', 'to-time', 'history', 'from', 'identity', 'max-txn-ops'] as const;
+const CONNECTION_FLAGS = ['endpoints', 'user', 'password', 'cacert', 'cert', 'key'] as const;
+
+export interface RevertConfig {
+  readonly connection: TransportOptions;
+  readonly prefix: Bytes;
+  readonly revision: string | undefined;
+  readonly time: string | undefined;
+  readonly history: string | undefined;
+  readonly from: string | undefined;
+  readonly identity: string | undefined;
+  readonly operationsMax: number;
+  readonly applies: boolean;
+}
+
+/** `argv` begins after the word `revert`. Throws ConfigError, or the error of a file that cannot be read. */
+export function revertConfig(argv: readonly string[], { environment, readFile }: ReplicaSources): RevertConfig {
+  const flags = readCommandFlags(argv, [...OWN_FLAGS, ...CONNECTION_FLAGS], ['apply']);
+  if (flags.positionals.length > 0) {
+    throw new ConfigError(
+      `unexpected argument ${JSON.stringify(flags.positionals[0])}: put quotes around a value with spaces`,
+    );
+  }
+  const [prefix = '', ...morePrefixes] = flags.all('prefix');
+  // An unset shell variable must not revert the whole store.
+  if (prefix === '' || morePrefixes.length > 0) throw new ConfigError('exactly one --prefix is required, not empty');
+  const [revision, time, from] = [flags.text('to-revision'), flags.text('to-time'), flags.text('from')];
+  if (revision === undefined && time === undefined) throw new ConfigError('--to-revision or --to-time is required');
+  if (from === undefined && (time ?? flags.text('history')) !== undefined) {
+    throw new ConfigError('--to-time and --history need an archive in --from: a cluster does not record times');
+  }
+  const setting = (name: (typeof CONNECTION_FLAGS)[number]): string | undefined =>
+    flags.all(name).at(-1) ?? (environment[`ETCDCTL_${name.toUpperCase()}`] || undefined);
+  const [ca, cert, key] = (['cacert', 'cert', 'key'] as const).map(setting).map((path) => path && readFile(path));
+  return {
+    connection: {
+      endpoints: [setting('endpoints') ?? '127.0.0.1:2379'],
+      credentials: credentialsOf(setting('user'), setting('password')),
+      tls: (ca ?? cert ?? key) === undefined ? undefined : { ca, cert, key },
+    },
+    prefix: Buffer.from(prefix),
+    revision,
+    time,
+    history: flags.text('history'),
+    from,
+    identity: flags.text('identity'),
+    operationsMax: countOf('max-txn-ops', flags.text('max-txn-ops') ?? '128'),
+    applies: flags.isOn('apply'),
+  };
+}
+
+function credentialsOf(user: string | undefined, password: string | undefined): TransportOptions['credentials'] {
+  if (user === undefined) return undefined;
+  if (password !== undefined) return { name: user, password };
+  const colon = user.indexOf(':');
+  if (colon < 0) throw new ConfigError('--user needs a password, after a colon or in --password');
+  return { name: user.slice(0, colon), password: user.slice(colon + 1) };
+}
