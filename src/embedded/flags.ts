@@ -36,7 +36,7 @@ export interface ServerFlags {
   readonly grpcKeepaliveMinTime?: number | string | undefined;
   /** How often a silent connection is pinged; 0: never. Default: 2h. */
   readonly grpcKeepaliveInterval?: number | string | undefined;
-  /** Time to acknowledge a ping before the connection is closed; 0: no pings. Default: 20s. */
+  /** Time to answer a ping before the connection is closed; 0: no pings. Default: 20s. */
   readonly grpcKeepaliveTimeout?: number | string | undefined;
   /** The HTTP/2 under gRPC: 'native', or the library 'grpc-js'. Default: native. */
   readonly wire?: 'native' | 'grpc-js' | undefined;
@@ -56,7 +56,7 @@ export interface ServerFlags {
   readonly discoveryEndpoints?: string | readonly string[] | undefined;
   /** How long connecting to the discovery service may take. Default: 2s. */
   readonly discoveryDialTimeout?: number | string | undefined;
-  /** How long the discovery service may take to respond. Default: 5s. */
+  /** How long the discovery service may take to answer. Default: 5s. */
   readonly discoveryRequestTimeout?: number | string | undefined;
   /** Speak to the discovery service without TLS. Default: true. */
   readonly discoveryInsecureTransport?: boolean | undefined;
@@ -66,7 +66,7 @@ export interface ServerFlags {
   readonly discoveryCert?: string | undefined;
   /** Its key. */
   readonly discoveryKey?: string | undefined;
-  /** CA bundle that verifies the discovery service. */
+  /** Authorities for the discovery service's certificate. */
   readonly discoveryCacert?: string | undefined;
   /** User at the discovery service, user[:password]. */
   readonly discoveryUser?: string | undefined;
@@ -82,6 +82,14 @@ export interface ServerFlags {
   readonly autoCompactionRetention?: string | undefined;
   /** 'periodic' (a duration, or hours) or 'revision' (revisions). Default: periodic. */
   readonly autoCompactionMode?: string | undefined;
+  /** Replace this member under a new id if it has lost its data. Default: false. */
+  readonly autoRejoin?: boolean | undefined;
+  /** Promote learners that have caught up. Default: false. */
+  readonly autoPromoteLearners?: boolean | undefined;
+  /** Near a quota, compact the oldest history, defragment, and disarm NOSPACE. Default: false. */
+  readonly autoRecoverSpace?: boolean | undefined;
+  /** History that is always kept: revisions, or a duration such as 10m. Default: 0. */
+  readonly autoRecoverSpaceMinHistory?: string | undefined;
   /** Certificate of the client port. */
   readonly certFile?: string | undefined;
   /** Its key. */
@@ -96,7 +104,7 @@ export interface ServerFlags {
   readonly clientCrlFile?: string | undefined;
   /** Host names, one of which a client certificate must have. */
   readonly clientCertAllowedHostname?: string | readonly string[] | undefined;
-  /** CA bundle that verifies client certificates. */
+  /** Authorities to check client certificates with. */
   readonly trustedCaFile?: string | undefined;
   /** Make a certificate for the client port at the start. Default: false. */
   readonly autoTls?: boolean | undefined;
@@ -110,7 +118,7 @@ export interface ServerFlags {
   readonly peerClientCertFile?: string | undefined;
   /** Its key. */
   readonly peerClientKeyFile?: string | undefined;
-  /** CA bundle that verifies the certificates of members. */
+  /** Authorities to check members' certificates with. */
   readonly peerTrustedCaFile?: string | undefined;
   /** Common names, one of which a member's certificate must have. */
   readonly peerCertAllowedCn?: string | readonly string[] | undefined;

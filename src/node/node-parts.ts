@@ -11,7 +11,7 @@ import type { LogOwner } from './log/log.ts';
 import type { RaftLog } from './log/raft-log.ts';
 import type { AutoCompactionMode } from './maintenance/auto-compaction.ts';
 import type { MemoryLimits } from './quota/memory-quota.ts';
-import type { RepairSettings } from './repair/repairs.ts';
+import type { MinHistory } from './repair/space-planner.ts';
 
 /** A member's ids, name and addresses. */
 export interface NodeIdentity {
@@ -21,6 +21,14 @@ export interface NodeIdentity {
   /** None if the member has data and is where the cluster knows it. */
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
+}
+
+/** The --auto-… flags (repair/repairs.ts). */
+export interface RepairSettings {
+  readonly rejoin: boolean;
+  readonly promoteLearners: boolean;
+  readonly recoverSpace: boolean;
+  readonly minHistory: MinHistory;
 }
 
 export interface NodeSettings {

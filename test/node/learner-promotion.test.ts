@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { CatchUpTracker } from '../../src/node/repair/learner-promotion.ts';
-import { NO_REPAIRS } from '../../src/node/repair/repairs.ts';
-import { MemoryCluster } from '../support/memory-cluster.ts';
+import { MemoryCluster, NO_REPAIRS } from '../support/memory-cluster.ts';
 
 /** The checks at which the learner is ready. 100 entries are committed between two; undefined: no response. */
 function readyAt(applied: readonly (number | undefined)[]): number[] {

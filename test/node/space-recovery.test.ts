@@ -3,9 +3,8 @@ import { bytesOf } from '../../src/base/index.ts';
 import { encodeMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Node } from '../../src/node/index.ts';
-import { NO_REPAIRS } from '../../src/node/repair/repairs.ts';
 import { type MinHistory, SpacePlanner, type SpaceStep } from '../../src/node/repair/space-planner.ts';
-import { MemoryCluster } from '../support/memory-cluster.ts';
+import { MemoryCluster, NO_REPAIRS } from '../support/memory-cluster.ts';
 
 /** A store in which each kept revision takes a thousandth of the disk quota. */
 class Model {

@@ -7,7 +7,7 @@
  *     --mutant NAME   of code that is broken on purpose (mutants.ts)
  *     --mutants NAME,NAME | all    whether each of these is still found, by which seed, and what was seen
  *     --trace         everything that happened, not only the end of a simulation that failed
- *     --like N        with --seeds or --minutes: only seeds of the same kind as N (5: disks are lost with --auto-rejoin)
+ *     --like N        only the seeds of the same kind as N (5: disks are lost with --auto-rejoin)
  *     --no-faults     nothing goes wrong
  */
 

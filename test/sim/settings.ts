@@ -4,7 +4,7 @@
  */
 
 import { below, fraction, type Prng, pick } from '../../src/base/index.ts';
-import { NO_REPAIRS, type NodeSettings } from '../../src/node/index.ts';
+import type { NodeSettings } from '../../src/node/index.ts';
 
 /** The faults and their weights. Each simulation multiplies each weight by a random factor, or leaves the fault out. */
 export const WEIGHTS = {
@@ -145,7 +145,7 @@ export function nodeSettings({ tickMs, electionTicks, checkpointEntries, rejoins
     autoCompaction: undefined,
     corruptCheckMs: 0,
     learnersMax: 2,
-    repair: { ...NO_REPAIRS, rejoin: rejoins },
+    repair: { rejoin: rejoins, promoteLearners: false, recoverSpace: false, minHistory: { revisions: 0 } },
     strictReconfigCheck: true,
     transferMs: electionMs,
     authTokenTtlMs: 300_000,

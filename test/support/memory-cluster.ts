@@ -17,9 +17,9 @@ import {
   boot,
   type ClusterMember,
   type DiskFailure,
-  NO_REPAIRS,
   type Node,
   type NodeSettings,
+  type RepairSettings,
 } from '../../src/node/index.ts';
 import { type PeerTransport } from '../../src/peer/index.ts';
 import type { Disk } from '../../src/storage/disk/disk.ts';
@@ -38,6 +38,13 @@ const CLUSTER_ID = 0xc1n;
 const SEGMENT_BYTES = 256 * 1024;
 
 const DEAF: DiskFailure = { storeFailed: () => undefined, spaceChanged: () => undefined };
+
+export const NO_REPAIRS: RepairSettings = {
+  rejoin: false,
+  promoteLearners: false,
+  recoverSpace: false,
+  minHistory: { revisions: 0 },
+};
 
 const SETTINGS: NodeSettings = {
   quotaBytes: 0,

@@ -7,29 +7,15 @@
  */
 
 import { InvariantError, messageOf, type Timer } from '../../base/index.ts';
+import type { RepairSettings } from '../node-parts.ts';
 import { LearnerPromotion } from './learner-promotion.ts';
 import type { Repair } from './repair-journal.ts';
-import type { MinHistory } from './space-planner.ts';
 import { SpaceRecovery, type SpaceRecoveryOptions } from './space-recovery.ts';
 
 /** How often the space is measured. */
 const SPACE_CHECK_MS = 100;
 /** The least pause after a check that has failed. */
 const RETRY_MS = 1000;
-
-export interface RepairSettings {
-  readonly rejoin: boolean;
-  readonly promoteLearners: boolean;
-  readonly recoverSpace: boolean;
-  readonly minHistory: MinHistory;
-}
-
-export const NO_REPAIRS: RepairSettings = {
-  rejoin: false,
-  promoteLearners: false,
-  recoverSpace: false,
-  minHistory: { revisions: 0 },
-};
 
 export interface RepairsOptions extends Omit<SpaceRecoveryOptions, 'minHistory'> {
   readonly settings: RepairSettings;
