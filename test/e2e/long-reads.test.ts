@@ -38,7 +38,11 @@ async function putKeys(client: Client, from: number, to: number): Promise<void> 
 async function withLevel<T>(directory: string, use: (level: ClassicLevel<string, Uint8Array>) => Promise<T>) {
   const level = new ClassicLevel<string, Uint8Array>(`${directory}/member/db`, { valueEncoding: 'view' });
   await level.open();
-  return await use(level).finally(() => level.close());
+  try {
+    return await use(level);
+  } finally {
+    await level.close();
+  }
 }
 
 async function withServer(directory: string, use: (client: Client, server: ServerProcess) => Promise<void>) {

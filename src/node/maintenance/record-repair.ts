@@ -13,16 +13,16 @@
  */
 
 import type { Clock, Logger } from '../../base/index.ts';
-import { decodeKeyValue } from '../../mvcc/index.ts';
+import { decodeKeyValue, type Store } from '../../mvcc/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 import {
+  type DurableBackend,
   type RecordPosition,
   RecordTotals,
   recordHash,
   type StateSnapshot,
   type TakeRecord,
 } from '../../storage/index.ts';
-import type { StoreParts } from '../apply/replaceable-store.ts';
 import { readRecords } from './long-read.ts';
 import type { Totals } from './read-jobs.ts';
 
@@ -39,7 +39,7 @@ export interface RepairOptions {
  * BackendCorruptError if the totals are wrong and strays do not explain it.
  */
 export async function repairRecords(
-  { backend, store }: StoreParts,
+  { backend, store }: { readonly backend: DurableBackend; readonly store: Store },
   snapshot: StateSnapshot,
   found: Totals,
   { clock, logger }: RepairOptions,

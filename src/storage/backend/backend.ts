@@ -6,23 +6,15 @@
  * are no longer needed for that.
  */
 
-import { type Bytes, type Clock, type Failpoints, messageOf } from '../../base/index.ts';
+import type { Bytes, Clock, Failpoints } from '../../base/index.ts';
 import type { Backend, StoreMark } from '../../mvcc/index.ts';
-import type { Position } from '../../raft/index.ts';
-import { isOutOfSpace } from '../disk/disk.ts';
+import type { BackendCorruptError } from './backend-error.ts';
+import type { Applied, Item, RecordPosition } from './record-source.ts';
 import type { RecordTotals } from './record-totals.ts';
 import type { StateSnapshot } from './state-snapshot.ts';
 
-/** How far the log has been applied. */
-export interface Applied extends Position {
-  /** raftpb.ConfState as of `index`. */
-  readonly confState?: Bytes;
-}
-
-export interface Item {
-  readonly name: string;
-  readonly value: Bytes;
-}
+export * from './backend-error.ts';
+export type * from './record-source.ts';
 
 export interface DurableBackend extends Backend {
   /** The mark in the table when it was opened. */
@@ -115,36 +107,6 @@ export interface DurableBackend extends Backend {
   close(): Promise<void>;
 }
 
-/** The KeyValue is in `bytes`, between `from` and `to`. The bytes are valid until the call returns. */
-export type TakeRecord = (
-  main: number,
-  sub: number,
-  tombstone: boolean,
-  bytes: Bytes,
-  from: number,
-  to: number,
-) => void;
-
-export interface RecordPosition {
-  readonly main: number;
-  readonly sub: number;
-}
-
-/** A whole state at one revision. Reading it throws BackendCorruptError, or an Error once it is closed. */
-export interface RecordSource {
-  readonly mark: StoreMark;
-  readonly recordCount: number;
-  /** At least as many bytes as all KeyValues have together, and hardly more. */
-  recordBytesMax(): Promise<number>;
-  /** Passes each record to `take`, in order of (main, sub), and yields after each chunk. */
-  eachRecord(take: TakeRecord): AsyncIterable<void>;
-  /** All items of a kind, in order of their names, in chunks. */
-  items(kind: string): Iterable<readonly Item[]> | AsyncIterable<readonly Item[]>;
-  getState(name: string): Bytes | undefined;
-  /** Calling it again does nothing. */
-  close(): void;
-}
-
 export interface BackendOptions {
   /**
    * Called once, when a batch could not be written or a record is corrupt. The member must stop; every later call
@@ -169,62 +131,4 @@ export interface BackendOptions {
    * BATCH_INTERVAL_MS.
    */
   readonly batchIntervalMs?: number;
-}
-
-/** The store on disk is not what was written. Nothing was changed; the member must not continue with it. */
-export class BackendCorruptError extends Error {
-  override readonly name = 'BackendCorruptError';
-  readonly path: string;
-  readonly reason: string;
-  readonly remedy: string;
-
-  constructor(path: string, reason: string, options: { remedy?: string; cause?: unknown } = {}) {
-    const remedy =
-      options.remedy ??
-      'Restore the data directory from a backup; or, in a cluster, remove the member, delete its data directory and add it again.';
-    super(`the store is damaged: ${path}: ${reason}. ${remedy}`, { cause: options.cause });
-    this.path = path;
-    this.reason = reason;
-    this.remedy = remedy;
-  }
-}
-
-/**
- * A batch could not be written. Nothing is lost, because the log has the entries. If the disk was full, the table is
- * reopened when there is free space; every other error ends the backend.
- */
-export class BackendFailedError extends Error {
-  override readonly name = 'BackendFailedError';
-  /** The disk is full, and nothing else is wrong. */
-  readonly isOutOfSpace: boolean;
-
-  constructor(cause: unknown) {
-    super(`the store cannot be written: ${messageOf(cause)}`, { cause });
-    this.isOutOfSpace = isOutOfSpace(cause);
-  }
-}
-
-/** The bytes received are not a snapshot, or not a whole one. None of them are kept. */
-export class SnapshotCorruptError extends Error {
-  override readonly name = 'SnapshotCorruptError';
-
-  constructor(reason: string) {
-    super(`the snapshot is damaged: ${reason}`);
-  }
-}
-
-/** Too many snapshots are open. Try again later. */
-export class SnapshotRejectedError extends Error {
-  override readonly name = 'SnapshotRejectedError';
-}
-
-/** The data directory cannot be used, but need not be corrupt: it is in use, not writable, or of another format. */
-export class DataDirectoryError extends Error {
-  override readonly name = 'DataDirectoryError';
-  readonly path: string;
-
-  constructor(path: string, reason: string, options?: { cause?: unknown }) {
-    super(`the data directory cannot be used: ${path}: ${reason}`, options);
-    this.path = path;
-  }
 }

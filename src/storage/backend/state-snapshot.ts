@@ -11,7 +11,7 @@
 
 import type { Bytes } from '../../base/index.ts';
 import type { StoreMark } from '../../mvcc/index.ts';
-import { type Applied, BackendCorruptError, type Item, type RecordSource, type TakeRecord } from './backend.ts';
+import { BackendCorruptError } from './backend-error.ts';
 import type { OrderedTable, RowScanner, TableShare, TableView } from './ordered-table.ts';
 import {
   decodeChecked,
@@ -24,6 +24,7 @@ import {
 } from './record-encoding.ts';
 import { recordHash } from './record-hash.ts';
 import { mainOfKey, RECORD_KEYS_FROM, RECORD_KEYS_TO, recordKey, subOfKey } from './record-key.ts';
+import type { Applied, Item, RecordSource, TakeRecord } from './record-source.ts';
 import { RecordTotals } from './record-totals.ts';
 
 /** Snapshots that are open for clients and peers. Each delays the removal of compacted records. */
