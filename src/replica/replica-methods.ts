@@ -28,11 +28,12 @@ import {
   whenReady,
 } from '../wire/index.ts';
 import type { Replica } from './replica.ts';
+import { isUnavailable } from './upstream/connection.ts';
 import { forwarded } from './upstream/forward.ts';
 import { STATUS_METHOD } from './upstream/leader.ts';
-import { isAway } from './upstream/link.ts';
 import { RANGE_METHOD, type Upstream, WATCH_METHOD } from './upstream/upstream.ts';
-import { SplitWatch, type SplitWatchOptions } from './watch/split-watch.ts';
+import type { SplitWatchOptions } from './watch/forwarded-watchers.ts';
+import { SplitWatch } from './watch/split-watch.ts';
 
 export interface ReplicaMethodsOptions {
   readonly replica: Replica;
@@ -167,7 +168,7 @@ async function refreshLeader({ replica, upstream }: ReplicaMethodsOptions, call:
     await replica.upstreamLeader.refreshAs(call);
   } catch (error) {
     if (!(error instanceof CallError)) throw error;
-    if (replica.permissions.enabled && !isAway(error))
+    if (replica.permissions.enabled && !isUnavailable(error))
       throw new CallError(upstream.identity.statusFor(call, error.status));
   }
 }

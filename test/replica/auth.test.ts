@@ -1,18 +1,18 @@
-/** With auth enabled at the upstream, a replica shows each caller only what the upstream allows. */
+/**
+ * With auth enabled at the upstream, a replica shows each caller only what the upstream allows. The tests run
+ * concurrently, because they mostly wait for the replica's next check of permissions.
+ */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { test } from 'vitest';
 import { makeClusterTls } from '../../cluster/certificates/index.ts';
 import { type Client, ClientError, connect, WatchCanceledError } from '../../src/client/index.ts';
 import { takePorts } from '../support/ports.ts';
 import { running } from '../support/servers.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { metricOf, replicaOf, UPSTREAM, UPSTREAMS } from './replicas.ts';
-
-const UPSTREAM_PORT = takePorts();
-const REPLICA_PORT = takePorts();
 
 const ROOT = { name: 'root', password: 'the-password-of-root' };
 const ALICE = { name: 'alice', password: 'the-password-of-alice' };
@@ -36,8 +36,8 @@ const rejectionOf = async (call: Promise<unknown>): Promise<string | undefined> 
     (error: unknown) => (error instanceof ClientError ? error.code : String(error)),
   );
 
-test('callers have their permissions of the upstream, also after these change', async () => {
-  await using upstream = await running(UPSTREAM, UPSTREAM_PORT);
+test.concurrent('callers have their permissions of the upstream, also after these change', async ({ expect }) => {
+  await using upstream = await running(UPSTREAM, takePorts(2));
   const endpoints = [upstream.server.endpoint];
   await using anybody = connect({ endpoints });
   await anybody.put('/app/a', '1');
@@ -46,9 +46,9 @@ test('callers have their permissions of the upstream, also after these change', 
   await anybody.auth.enable();
 
   // Without a user a replica cannot copy anything.
-  await expect(running(replicaOf(endpoints), REPLICA_PORT)).rejects.toThrow('--upstream-user');
+  await expect(running(replicaOf(endpoints), takePorts(2))).rejects.toThrow('--upstream-user');
   const user = `--upstream-user=${COPIER.name}:${COPIER.password}`;
-  await using replica = await running(replicaOf(endpoints, [user]), REPLICA_PORT);
+  await using replica = await running(replicaOf(endpoints, [user]), takePorts(2));
   const through = [replica.server.endpoint];
 
   await using nobody = connect({ endpoints: through });
@@ -85,64 +85,70 @@ test('callers have their permissions of the upstream, also after these change', 
   expect(await rejectionOf(alice.get('/app/a', { serializable: true }))).toBe('permissionDenied');
 });
 
-test.each(UPSTREAMS)('at $name, a watch outlives a change of auth, but not its permission', (target) =>
-  withTemporaryDirectory(async (directory) => {
-    const key = join(directory, 'jwt.key');
-    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
-    await writeFile(key, privateKey.export({ type: 'sec1', format: 'pem' }));
-    const flags = [`--auth-token=jwt,priv-key=${key},sign-method=ES256,ttl=5m`];
-    await using upstream = await running(target, UPSTREAM_PORT, { flags });
-    const endpoints = [upstream.server.endpoint];
-    await using anybody = connect({ endpoints });
-    await addUsers(anybody);
-    await anybody.auth.enable();
-    await using root = connect({ endpoints, credentials: ROOT });
-    const user = `--upstream-user=${COPIER.name}:${COPIER.password}`;
-    await using replica = await running(replicaOf(endpoints, [user]), REPLICA_PORT);
-    await using alice = connect({ endpoints: [replica.server.endpoint], credentials: ALICE });
-    const stream = alice.watchStream();
-    const watch = stream.watch('/app/', { prefix: true });
-    const events = watch[Symbol.asyncIterator]();
-    await watch.created;
+test.concurrent.for(UPSTREAMS)(
+  'at $name, a watch outlives a change of auth, but not its permission',
+  (target, { expect }) =>
+    withTemporaryDirectory(async (directory) => {
+      const key = join(directory, 'jwt.key');
+      const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+      await writeFile(key, privateKey.export({ type: 'sec1', format: 'pem' }));
+      const flags = [`--auth-token=jwt,priv-key=${key},sign-method=ES256,ttl=5m`];
+      await using upstream = await running(target, takePorts(2), { flags });
+      const endpoints = [upstream.server.endpoint];
+      await using anybody = connect({ endpoints });
+      await addUsers(anybody);
+      await anybody.auth.enable();
+      await using root = connect({ endpoints, credentials: ROOT });
+      const user = `--upstream-user=${COPIER.name}:${COPIER.password}`;
+      await using replica = await running(replicaOf(endpoints, [user]), takePorts(2));
+      await using alice = connect({ endpoints: [replica.server.endpoint], credentials: ALICE });
+      const stream = alice.watchStream();
+      const watch = stream.watch('/app/', { prefix: true });
+      const events = watch[Symbol.asyncIterator]();
+      await watch.created;
 
-    // Any change of auth makes the upstream reject all earlier JWTs. The replica then reads alice's roles.
-    await root.auth.userAdd('bob', 'the-password-of-bob');
-    const roleReads = 'grpc_server_handled_total{grpc_code="OK",grpc_method="RoleGet"[^}]*}';
-    await expect.poll(async () => stream.reconnections + (await metricOf(upstream.server.endpoint, roleReads))).toBe(1);
-    await root.put('/app/a', '1');
-    expect((await events.next()).value?.kv.value.toString()).toBe('1');
-    expect(stream.reconnections).toBe(0);
+      // Any change of auth makes the upstream reject all earlier JWTs. The replica then reads alice's roles.
+      await root.auth.userAdd('bob', 'the-password-of-bob');
+      const roleReads = 'grpc_server_handled_total{grpc_code="OK",grpc_method="RoleGet"[^}]*}';
+      await expect
+        .poll(async () => stream.reconnections + (await metricOf(upstream.server.endpoint, roleReads)))
+        .toBe(1);
+      await root.put('/app/a', '1');
+      expect((await events.next()).value?.kv.value.toString()).toBe('1');
+      expect(stream.reconnections).toBe(0);
 
-    await root.auth.roleRevokePermission('app', '/app/', { prefix: true });
-    await expect(events.next()).rejects.toThrow(/permission denied/);
-  }),
+      await root.auth.roleRevokePermission('app', '/app/', { prefix: true });
+      await expect(events.next()).rejects.toThrow(/permission denied/);
+    }),
 );
 
-test.each(UPSTREAMS)("a replica's certificate for $name gives its callers no permissions", (target) =>
-  withTemporaryDirectory(async (directory) => {
-    // The client certificate is root's.
-    const { flags, client: tls } = await makeClusterTls(directory, ['127.0.0.1']);
-    const forClients = flags.filter((flag) => !flag.startsWith('--peer-'));
-    await using upstream = await running(target, UPSTREAM_PORT, { flags: forClients, tls });
-    const { endpoint } = upstream.server;
-    await using root = connect({ endpoints: [endpoint], tls });
-    await root.put('/app/a', '1');
-    await addUsers(root);
-    await root.auth.enable();
+test.concurrent.for(UPSTREAMS)(
+  "a replica's certificate for $name gives its callers no permissions",
+  (target, { expect }) =>
+    withTemporaryDirectory(async (directory) => {
+      // The client certificate is root's.
+      const { flags, client: tls } = await makeClusterTls(directory, ['127.0.0.1']);
+      const forClients = flags.filter((flag) => !flag.startsWith('--peer-'));
+      await using upstream = await running(target, takePorts(2), { flags: forClients, tls });
+      const { endpoint } = upstream.server;
+      await using root = connect({ endpoints: [endpoint], tls });
+      await root.put('/app/a', '1');
+      await addUsers(root);
+      await root.auth.enable();
 
-    const shown = ['trusted-ca-file=ca.pem', 'cert-file=client.pem', 'key-file=client.key'].map((flag) => {
-      const [name = '', file = ''] = flag.split('=');
-      return `--upstream-${name}=${join(directory, file)}`;
-    });
-    await using replica = await running(replicaOf([`https://${endpoint}`], shown), REPLICA_PORT);
-    const through = [replica.server.endpoint];
-    await using nobody = connect({ endpoints: through });
-    expect(await rejectionOf(nobody.get('/app/a'))).toBe('userEmpty');
-    expect(await rejectionOf(nobody.put('/app/a', '2'))).toBe('userEmpty');
-    expect(await rejectionOf(nobody.auth.users())).toBe('userEmpty');
-    await using alice = connect({ endpoints: through, credentials: ALICE });
-    await alice.put('/app/a', '2');
-    expect((await alice.get('/app/a')).kvs[0]?.value.toString()).toBe('2');
-    expect(await rejectionOf(alice.get('/other'))).toBe('permissionDenied');
-  }),
+      const shown = ['trusted-ca-file=ca.pem', 'cert-file=client.pem', 'key-file=client.key'].map((flag) => {
+        const [name = '', file = ''] = flag.split('=');
+        return `--upstream-${name}=${join(directory, file)}`;
+      });
+      await using replica = await running(replicaOf([`https://${endpoint}`], shown), takePorts(2));
+      const through = [replica.server.endpoint];
+      await using nobody = connect({ endpoints: through });
+      expect(await rejectionOf(nobody.get('/app/a'))).toBe('userEmpty');
+      expect(await rejectionOf(nobody.put('/app/a', '2'))).toBe('userEmpty');
+      expect(await rejectionOf(nobody.auth.users())).toBe('userEmpty');
+      await using alice = connect({ endpoints: through, credentials: ALICE });
+      await alice.put('/app/a', '2');
+      expect((await alice.get('/app/a')).kvs[0]?.value.toString()).toBe('2');
+      expect(await rejectionOf(alice.get('/other'))).toBe('permissionDenied');
+    }),
 );

@@ -134,7 +134,11 @@ test('the data directory of release 0.2.0 opens with its whole history', () =>
     const command = [...(await releaseCommand('0.2.0')), 'replica', '--upstream', endpoint] as const;
     const old = await ServerProcess.start({ command, dataDir, clientPort: REPLICA_PORT });
     await using client = connect({ endpoints: [old.endpoint] });
-    await client.get('k0').finally(() => old.kill());
+    try {
+      await client.get('k0');
+    } finally {
+      await old.kill();
+    }
 
     const replica = await replicaOf([endpoint], ['--copy-history']).start(REPLICA_PORT, dataDir);
     try {

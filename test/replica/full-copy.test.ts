@@ -125,7 +125,7 @@ async function copiedWithLargeValues(failure: 'large' | 'slow', largeMax: number
   const model = new Model();
   model.write(KEYS.slice(0, 100));
   model.write(
-    [...'12345678'].map((digit) => `c${digit}`),
+    Array.from({ length: 8 }, (_, i) => `c${i}`),
     [],
     large,
   );

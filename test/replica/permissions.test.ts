@@ -310,7 +310,9 @@ test('a busy caller is moved once a second, and outlasts idle ones', () => {
 
 test('a rejection of all keys does not reject a permitted read beside it', async () => {
   const { authorizer } = new World();
-  const reads = [{ key: '/app/x', end: undefined }, EVERYTHING].map((range) => authorizer.checkRead([range], CALL));
+  const reads = [{ key: '/app/x', end: undefined }, EVERYTHING].map(
+    async (range) => await authorizer.checkRead([range], CALL),
+  );
   expect((await Promise.allSettled(reads)).map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
 });
 
@@ -319,7 +321,9 @@ test('a revoked permission does not come back with another rejection', async () 
   await world.rejection('/app/x');
   world.prefix = '/nothing/';
   await world.pass(FRESH_MS);
-  const reads = [undefined, '/app/z'].map((end) => world.authorizer.checkRead([{ key: '/app/x', end }], CALL));
+  const reads = [undefined, '/app/z'].map(
+    async (end) => await world.authorizer.checkRead([{ key: '/app/x', end }], CALL),
+  );
   expect((await Promise.allSettled(reads)).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
   world.isUnreachable = true;
   await expect(world.rejection('/app/y')).rejects.toThrow('unreachable');

@@ -3,7 +3,7 @@
 import { expect } from 'vitest';
 import { type Bytes, type Clock, ERRORS, type ErrorCode, Status } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import type { ConnectionCall, WireConnection } from '../../src/replica/upstream/link.ts';
+import type { ConnectionCall, WireConnection } from '../../src/replica/upstream/connection.ts';
 import { RANGE_METHOD, Upstream, WATCH_METHOD } from '../../src/replica/upstream/upstream.ts';
 import type { CallListener } from '../../src/wire/index.ts';
 

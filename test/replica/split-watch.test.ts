@@ -75,7 +75,14 @@ async function setup() {
   const respond = (response: pb.IWatchResponse, revision = BASE): void =>
     void upstream?.write(pb.WatchResponse.encode({ header: { revision }, ...response }).finish());
   return {
-    ...{ client, requests, closed, mayWatch, put, send, respond, state, watchable },
+    client,
+    requests,
+    closed,
+    mayWatch,
+    put,
+    send,
+    respond,
+    state,
     endUpstream: () => upstream?.end({ code: Status.unavailable, message: 'gone' }),
     create: (key: string, fields = {}) => send({ create_request: { key: Buffer.from(key), ...fields } }),
     events: (watchId: number, revisions: readonly number[], fragment = false) =>

@@ -8,7 +8,7 @@
 
 import { type Bytes, below, inRange, keyOf, type Prng, pick, present } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import type { ConnectionCall } from '../../src/replica/upstream/link.ts';
+import type { ConnectionCall } from '../../src/replica/upstream/connection.ts';
 import type { SimulatedClock } from '../support/simulated-clock.ts';
 import type { History, HistoryEvent } from './history.ts';
 import type { SimulatedReplica } from './replica.ts';

@@ -17,7 +17,7 @@ import {
 import { encodeKeyValue, type RangeOperation, type RangeResult } from '../../src/mvcc/index.ts';
 import { LogThrottle } from '../../src/peer/index.ts';
 import type { Replica, Upstream } from '../../src/replica/index.ts';
-import type { ConnectionCall } from '../../src/replica/upstream/link.ts';
+import type { ConnectionCall } from '../../src/replica/upstream/connection.ts';
 import { decodeRangeResponse, encodeRangeRequest } from '../../src/replica/upstream/messages.ts';
 import {
   CallError,

@@ -8,7 +8,7 @@
 
 import { type Bytes, below, type Prng, Status } from '../../src/base/index.ts';
 import { collected, joined } from '../../src/codec/index.ts';
-import type { ConnectionCall, WireConnection } from '../../src/replica/upstream/link.ts';
+import type { ConnectionCall, WireConnection } from '../../src/replica/upstream/connection.ts';
 import type {
   CallContext,
   CallListener,

@@ -15,7 +15,7 @@ import { type Clock, EMPTY_BYTES, ERRORS, type ErrorCode } from '../../base/inde
 import { etcdserverpb } from '../../gen/etcd.js';
 import { GUARD_TABLE } from '../../rpc/index.ts';
 import { type CallContext, CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
-import { ask, type Connection, isAway } from '../upstream/connection.ts';
+import { type Connection, callUnary, isUnavailable } from '../upstream/connection.ts';
 
 const PLACEHOLDER = 'nobody';
 const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
@@ -66,12 +66,14 @@ export class Identity {
 export async function rejectsPlaceholder(connection: Connection, clock: Clock): Promise<boolean> {
   try {
     const options = { clock, timeoutMs: STATUS_MS_MAX, metadata: NO_METADATA };
-    const { version } = etcdserverpb.StatusResponse.decode(await ask(connection, STATUS_METHOD, EMPTY_BYTES, options));
+    const { version } = etcdserverpb.StatusResponse.decode(
+      await callUnary(connection, STATUS_METHOD, EMPTY_BYTES, options),
+    );
     const [, minor = '', patch] = /^(\d+\.\d+)\.(\d+)/.exec(version) ?? [];
     return Number(patch) <= (LAST_REJECTING[minor] ?? -1);
   } catch (error) {
     // Only later versions want a permission for Status.
-    if (error instanceof CallError && !isAway(error)) return false;
+    if (error instanceof CallError && !isUnavailable(error)) return false;
     throw error;
   }
 }

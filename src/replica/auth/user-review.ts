@@ -12,7 +12,7 @@ import { type Bytes, EMPTY_BYTES, type KeyRange, keyOf, RangeSet, rangeOf } from
 import { authpb, etcdserverpb as pb } from '../../gen/etcd.js';
 import { encodeMessage } from '../../rpc/index.ts';
 import { CallError, type CallMetadata } from '../../wire/index.ts';
-import { isAway } from '../upstream/link.ts';
+import { isUnavailable } from '../upstream/connection.ts';
 import { EVERYTHING } from '../upstream/messages.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 
@@ -89,7 +89,7 @@ async function unlessRejected<T>(call: Promise<T>): Promise<T | undefined> {
   try {
     return await call;
   } catch (error) {
-    if (error instanceof CallError && !isAway(error)) return undefined;
+    if (error instanceof CallError && !isUnavailable(error)) return undefined;
     throw error;
   }
 }

@@ -3,7 +3,7 @@
 import { type Clock, ERRORS, type Logger } from '../../base/index.ts';
 import { pause } from '../../scheduler/index.ts';
 import { CallError } from '../../wire/index.ts';
-import { isAway } from '../upstream/link.ts';
+import { isUnavailable } from '../upstream/connection.ts';
 import { isStaleToken, type Upstream } from '../upstream/upstream.ts';
 import { CompactedUpstreamError, UpstreamWatch } from '../upstream/upstream-watch.ts';
 import { findCompactRevision } from './compaction-tracker.ts';
@@ -53,7 +53,7 @@ export class Copier {
         return await this.make();
       } catch (error) {
         if (error instanceof CallError && isStaleToken(error)) upstream.invalidateToken();
-        else if (error instanceof CallError && !isAway(error)) throw rejected(error);
+        else if (error instanceof CallError && !isUnavailable(error)) throw rejected(error);
         else if (!(error instanceof CompactedUpstreamError || error instanceof CallError)) throw error;
         logger.warn('could not copy the upstream; trying again', { error });
         await pause(clock, RETRY_MS);

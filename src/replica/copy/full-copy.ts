@@ -15,7 +15,7 @@ import { encodeKeyValue, type KeyValue } from '../../mvcc/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 import type { DurableBackend } from '../../storage/index.ts';
 import { CallError } from '../../wire/index.ts';
-import { NoResponseError } from '../upstream/link.ts';
+import { NoResponseError } from '../upstream/connection.ts';
 import type { RangeResponse } from '../upstream/messages.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 import type { UpstreamWatch } from '../upstream/upstream-watch.ts';

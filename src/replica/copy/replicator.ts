@@ -14,7 +14,7 @@ import { nextTick, pause, Slices } from '../../scheduler/index.ts';
 import { BackendFailedError } from '../../storage/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
 import { CallError } from '../../wire/index.ts';
-import type { Connection } from '../upstream/link.ts';
+import type { Connection } from '../upstream/connection.ts';
 import { isStaleToken, type Upstream } from '../upstream/upstream.ts';
 import { CompactedUpstreamError, UpstreamRevision, UpstreamWatch } from '../upstream/upstream-watch.ts';
 import type { CopiedKeys } from './copied-keys.ts';
@@ -69,14 +69,17 @@ export class Replicator {
     this.#watch = watch;
     while (!this.#isStopped) {
       let connection: Connection | undefined;
+      let endpoint = '';
       try {
         connection = await this.#interruption.unless(upstream.link.connected());
+        // After a failure the link has moved on.
+        ({ endpoint } = upstream.link);
         await this.#followOrCopy(connection);
       } catch (error) {
         if (this.#isStopped) return;
         if (connection === undefined) throw error;
         this.#closeWatch();
-        this.#recover(connection, error);
+        this.#recover(connection, endpoint, error);
         await pause(clock, RETRY_MS);
       }
     }
@@ -118,7 +121,7 @@ export class Replicator {
   }
 
   /** Logs a transient error. Throws any other. */
-  #recover(connection: Connection, error: unknown): void {
+  #recover(connection: Connection, endpoint: string, error: unknown): void {
     const { upstream, logger, logThrottle } = this.#options;
     // The upstream compacted again during the copy.
     if (error instanceof CompactedUpstreamError) return;
@@ -127,7 +130,6 @@ export class Replicator {
       return;
     }
     if (!(error instanceof CallError)) throw error;
-    const { endpoint } = upstream.link;
     logThrottle.make(`${endpoint} ${error.message}`, () =>
       logger.warn('lost the watch upstream; opening another one', { endpoint, error }),
     );

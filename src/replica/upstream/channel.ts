@@ -14,7 +14,13 @@ import {
 } from '../../failover/index.ts';
 import { CallError, type CallListener, type CallMetadata, type CallStatus } from '../../wire/index.ts';
 import { rejectsPlaceholder, withoutPlaceholder } from '../auth/identity.ts';
-import { type Connection, type ConnectionCall, isAway, type OpenUpstream, type WireConnection } from './connection.ts';
+import {
+  type Connection,
+  type ConnectionCall,
+  isUnavailable,
+  type OpenUpstream,
+  type WireConnection,
+} from './connection.ts';
 
 /** Why an endpoint cannot be used. */
 export interface Problem {
@@ -158,7 +164,7 @@ export class Channel implements Connection {
       this.#rejectsPlaceholder = showsCertificate && (await rejectsPlaceholder(this, clock));
       return undefined;
     } catch (error) {
-      return { reason: messageOf(error), isLasting: !(error instanceof CallError) || !isAway(error) };
+      return { reason: messageOf(error), isLasting: !(error instanceof CallError) || !isUnavailable(error) };
     }
   }
 

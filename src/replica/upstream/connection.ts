@@ -25,7 +25,7 @@ export type OpenUpstream = (
 ) => WireConnection;
 
 /** Whether the upstream cannot respond now but may later. */
-export function isAway(error: CallError): boolean {
+export function isUnavailable(error: CallError): boolean {
   const { code } = error.status;
   return code === Status.unavailable || code === Status.deadlineExceeded;
 }
@@ -55,7 +55,7 @@ export interface UnaryOptions {
 }
 
 /** Makes a unary call on this connection. Rejects with a CallError that has the server's status. */
-export function ask(connection: Connection, path: string, request: Bytes, options: UnaryOptions): Promise<Bytes> {
+export function callUnary(connection: Connection, path: string, request: Bytes, options: UnaryOptions): Promise<Bytes> {
   const { metadata, clock, timeoutMs } = options;
   return new Promise((resolve, reject) => {
     let response: Bytes | undefined;

@@ -14,7 +14,6 @@ import { ChannelPool } from './channel-pool.ts';
 import type { Connection } from './connection.ts';
 
 export type { Problem } from './channel.ts';
-export * from './connection.ts';
 
 export interface LinkOptions extends ChannelOptions {
   readonly endpoints: readonly string[];

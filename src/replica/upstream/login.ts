@@ -5,7 +5,7 @@ import { NO_TOKEN, TokenCache } from '../../failover/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { CallError } from '../../wire/index.ts';
 import { REQUIRE_LEADER } from './channel.ts';
-import { ask, type Connection } from './connection.ts';
+import { type Connection, callUnary } from './connection.ts';
 
 export interface Credentials {
   readonly name: string;
@@ -60,6 +60,7 @@ export class Login {
     const request = etcdserverpb.AuthenticateRequest.encode({ name: this.#credentials.name, password }).finish();
     // Without a leader the login would wait, and then fail with an error that depends on etcd's version.
     const options = { clock: this.#clock, timeoutMs: LOGIN_MS_MAX, metadata: REQUIRE_LEADER };
-    return etcdserverpb.AuthenticateResponse.decode(await ask(connection, AUTHENTICATE_METHOD, request, options)).token;
+    return etcdserverpb.AuthenticateResponse.decode(await callUnary(connection, AUTHENTICATE_METHOD, request, options))
+      .token;
   }
 }

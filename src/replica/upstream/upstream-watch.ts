@@ -7,7 +7,7 @@ import { type Bytes, Fifo, Status } from '../../base/index.ts';
 import type { KeyValue } from '../../mvcc/index.ts';
 import { REPLICA_METADATA } from '../../rpc/index.ts';
 import { CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
-import type { Connection, ConnectionCall } from './link.ts';
+import type { Connection, ConnectionCall } from './connection.ts';
 import { decodeEvents, decodeWatchResponse, type EventSpan, encodeWatchCreate } from './messages.ts';
 import { type Upstream, WATCH_METHOD } from './upstream.ts';
 

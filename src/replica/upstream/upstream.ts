@@ -7,7 +7,8 @@ import { type Bytes, ERRORS, present, Status } from '../../base/index.ts';
 import { isStaleTokenMessage } from '../../failover/index.ts';
 import { CallError, type CallListener, type CallMetadata } from '../../wire/index.ts';
 import { Identity } from '../auth/identity.ts';
-import { ask, type Connection, type ConnectionCall, callOn, isAway, Link, type LinkOptions } from './link.ts';
+import { type Connection, type ConnectionCall, callOn, callUnary, isUnavailable } from './connection.ts';
+import { Link, type LinkOptions } from './link.ts';
 import { type Credentials, Login } from './login.ts';
 import {
   decodeHeader,
@@ -44,7 +45,7 @@ export class OtherClusterError extends Error {
   constructor(there: bigint, here: bigint) {
     super(
       `it is cluster ${there.toString(16)}, and what is here is a copy of cluster ${here.toString(16)}. ` +
-        'To copy the other one, empty --data-dir',
+        'To copy the other one, empty --data-dir, or give an archiver a new --to',
     );
   }
 }
@@ -52,7 +53,7 @@ export class OtherClusterError extends Error {
 /** Auth is on at the upstream, and the replica has no user. */
 class NoUserError extends CallError {
   constructor() {
-    const message = 'auth is on there, and the replica has no user to authenticate as: give it --upstream-user';
+    const message = 'auth is enabled there, and no user is given: use --upstream-user';
     super({ code: Status.unauthenticated, message });
   }
 }
@@ -101,7 +102,7 @@ export class Upstream {
     timeoutMs: number = RESPONSE_MS_MAX,
   ): Promise<Bytes> {
     const { clock } = this.#options;
-    return await ask(await this.link.connection(), path, request, { clock, timeoutMs, metadata });
+    return await callUnary(await this.link.connection(), path, request, { clock, timeoutMs, metadata });
   }
 
   /** Reads keys. Rejects with a CallError. */
@@ -162,7 +163,8 @@ export class Upstream {
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
       if (error.message === ERRORS.compacted.text) return undefined;
-      if (!isAway(error)) throw new CallError({ code: Status.unavailable, message: `the upstream: ${error.message}` });
+      if (!isUnavailable(error))
+        throw new CallError({ code: Status.unavailable, message: `the upstream: ${error.message}` });
       this.link.leave(connection);
       throw error;
     }
@@ -177,7 +179,7 @@ export class Upstream {
     const { clock, credentials } = this.#options;
     const attempt = async (): Promise<Bytes> => {
       const metadata = new Map([...(await this.#ownMetadata(connection)), REQUIRE_LEADER]);
-      return await ask(connection, path, request, { clock, timeoutMs, metadata });
+      return await callUnary(connection, path, request, { clock, timeoutMs, metadata });
     };
     try {
       return await attempt();

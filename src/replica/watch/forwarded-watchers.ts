@@ -11,13 +11,48 @@
  * whole stream follows only if both sides are at the same revision. Without local watchers it is the upstream's.
  */
 
-import { type Bytes, type KeyRange, present } from '../../base/index.ts';
+import { type Bytes, ERRORS, type KeyRange, present } from '../../base/index.ts';
 import { ALL_WATCHERS } from '../../watch/index.ts';
-import type { CallStatus, Message } from '../../wire/index.ts';
+import type { CallContext, CallStatus, DuplexHandler, Message } from '../../wire/index.ts';
+import type { CopiedKeys } from '../copy/copied-keys.ts';
+import type { CopiedState } from '../copy/copied-state.ts';
 import type { WatchResponse } from '../upstream/messages.ts';
-import { RESUME, type SplitWatch } from './split-watch.ts';
 import { type Received, UpstreamStream, type UpstreamStreamOwner } from './upstream-stream.ts';
 import { asCancellation, cancelRequest, changedCreate, withWatchId } from './watch-messages.ts';
+
+export interface SplitWatchOptions {
+  readonly local: DuplexHandler;
+  readonly forward: DuplexHandler;
+  readonly keys: Pick<CopiedKeys, 'holds'>;
+  readonly state: Pick<CopiedState, 'base' | 'lacksEventsFrom'>;
+  /** Whether the local service would accept a new watcher of this caller now. */
+  readonly mayWatch: (call: CallContext, range: KeyRange) => boolean;
+}
+
+/** Makes a client resume its watchers on a new stream. */
+export const RESUME: CallStatus = {
+  code: ERRORS.leaderChanged.status,
+  message: 'the replica cannot continue this watch; resume it',
+};
+
+/** What forwarded watchers need of the stream that they are on (split-watch.ts). */
+export interface ClientStream {
+  readonly options: SplitWatchOptions;
+  readonly call: CallContext;
+  /** The ids that the local service has in use, placeholders included. */
+  readonly ids: ReadonlySet<number>;
+  /** Whether the last write to the client left capacity for more. */
+  readonly isWritable: boolean;
+  /** Cancel requests that the local service has not responded to. It responds to each. */
+  readonly pendingCancels: number;
+  /** Sends a create request to the local service. Returns its number, which its response will have. */
+  createLocally(request: Bytes): number;
+  cancelLocally(request: Bytes): void;
+  sendToClient(message: Message): boolean;
+  pauseChanged(): void;
+  end(status?: CallStatus): void;
+  fail(error: unknown): void;
+}
 
 interface Requested {
   /** The client's create request. */
@@ -31,13 +66,13 @@ interface Forwarded extends Requested {
   /** The first revision that the client has not been notified of. */
   next: number;
   /** Set when the replica has cancelled the placeholder: the client must not see the response. */
-  leaving?: 'ended' | 'moved';
+  isLeaving?: true;
 }
 
 type Side = 'local' | 'upstream';
 
 export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
-  readonly #split: SplitWatch;
+  readonly #split: ClientStream;
   /** Placeholders and moved watchers that the local service has not created yet, by the number of their request. */
   readonly #placing = new Map<number, Requested>();
   readonly #moving = new Set<number>();
@@ -48,7 +83,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
   /** The progress of the side that responded first, while nothing has been sent since. */
   #progress: { readonly side: Side; readonly revision: number } | undefined;
 
-  constructor(split: SplitWatch) {
+  constructor(split: ClientStream) {
     this.#split = split;
   }
 
@@ -112,7 +147,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
     else if (response.canceled || reached >= watcher.next - 1) {
       for (const fragment of fragments) this.#send(withWatchId(fragment, watcher.id));
     }
-    if (response.canceled) return this.#leave(watcher, 'ended');
+    if (response.canceled) return this.#leave(watcher);
     watcher.next = Math.max(watcher.next, reached + 1);
     return this.#moveIfCopied(watcher);
   }
@@ -153,7 +188,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
   #canceled(bytes: Bytes, id: number): void {
     const watcher = this.#byId.get(id);
     this.#byId.delete(id);
-    if (watcher?.leaving !== undefined) return;
+    if (watcher?.isLeaving === true) return;
     if (watcher !== undefined) this.#cancelUpstream(watcher);
     this.#send(bytes);
   }
@@ -165,8 +200,8 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
     this.pauseChanged();
   }
 
-  #leave(watcher: Forwarded, how: 'ended' | 'moved'): void {
-    watcher.leaving = how;
+  #leave(watcher: Forwarded): void {
+    watcher.isLeaving = true;
     this.#cancelUpstream(watcher);
     this.#split.cancelLocally(cancelRequest(watcher.id));
   }
@@ -176,7 +211,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
     const { id, range, next, request } = watcher;
     if (id === 0 || !options.keys.holds(range) || options.state.lacksEventsFrom(next)) return;
     if (!options.mayWatch(call, range)) return;
-    this.#leave(watcher, 'moved');
+    this.#leave(watcher);
     this.#moving.add(this.#split.createLocally(changedCreate(request, { watch_id: id, start_revision: next })));
   }
 

@@ -8,41 +8,21 @@
  * There may be a million of these. One without forwarded watchers passes events through without decoding them.
  */
 
-import { type Bytes, ERRORS, type KeyRange, rangeOf } from '../../base/index.ts';
+import { type Bytes, rangeOf } from '../../base/index.ts';
 import { decodeWatchRequest, isStreamed, joined, type WatchCreateRequest } from '../../codec/index.ts';
-import type { CallContext, CallStatus, DuplexHandler, DuplexStream, Message } from '../../wire/index.ts';
-import type { CopiedKeys } from '../copy/copied-keys.ts';
-import type { CopiedState } from '../copy/copied-state.ts';
+import type { CallContext, CallStatus, DuplexStream, Message } from '../../wire/index.ts';
 import { decodeWatchResponse } from '../upstream/messages.ts';
-import { ForwardedWatchers } from './forwarded-watchers.ts';
+import { type ClientStream, ForwardedWatchers, RESUME, type SplitWatchOptions } from './forwarded-watchers.ts';
 import { NestedCall, RequestSource } from './nested-call.ts';
 import { beginsWithEvents, changedCreate } from './watch-messages.ts';
 
-export interface SplitWatchOptions {
-  readonly local: DuplexHandler;
-  readonly forward: DuplexHandler;
-  readonly keys: Pick<CopiedKeys, 'holds'>;
-  readonly state: Pick<CopiedState, 'base' | 'lacksEventsFrom'>;
-  /** Whether the local service would accept a new watcher of this caller now. */
-  readonly mayWatch: (call: CallContext, range: KeyRange) => boolean;
-}
-
-/** Makes a client resume its watchers on a new stream. */
-export const RESUME: CallStatus = {
-  code: ERRORS.leaderChanged.status,
-  message: 'the replica cannot continue this watch; resume it',
-};
-
 const PLACEHOLDER = { start_revision: 0, progress_notify: false, filters: ['NOPUT', 'NODELETE'] };
 
-export class SplitWatch extends RequestSource implements DuplexStream {
+export class SplitWatch extends RequestSource implements DuplexStream, ClientStream {
   readonly options: SplitWatchOptions;
   readonly call: NestedCall;
-  /** The ids that the local service has in use, placeholders included. */
   readonly ids: Set<number> = new Set();
-  /** Whether the last write to the client left capacity for more. */
   isWritable = true;
-  /** Cancel requests that the local service has not responded to. It responds to each. */
   pendingCancels = 0;
   readonly #stream: DuplexStream;
   /** Create requests that the local service was sent, and has responded to. */
@@ -70,7 +50,6 @@ export class SplitWatch extends RequestSource implements DuplexStream {
     return this.options.local(this, this.call);
   }
 
-  /** Sends a create request to the local service. Returns its number, which its response will have. */
   createLocally(request: Bytes): number {
     this.send(request);
     return ++this.#creates;

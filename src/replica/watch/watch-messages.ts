@@ -37,7 +37,8 @@ export function withWatchId(response: Bytes, watchId: number): EncodedMessage {
 
 /** Turns the rejection of a create request into the cancellation of a watcher that the client already has. */
 export function asCancellation(rejection: Bytes, watchId: number): Bytes {
-  return encodeMessage(pb.WatchResponse, { ...pb.WatchResponse.decode(rejection), watch_id: watchId, created: false });
+  const { header, cancel_reason } = pb.WatchResponse.decode(rejection);
+  return encodeMessage(pb.WatchResponse, { header, watch_id: watchId, canceled: true, cancel_reason });
 }
 
 /** Whether events follow the header at once, as in the replica's own responses. Decodes and copies nothing. */
