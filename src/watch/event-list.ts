@@ -5,7 +5,6 @@
 
 import { type Bytes, STEP_BYTES } from '../base/index.ts';
 import type { Event, History } from '../mvcc/index.ts';
-import type { LargeRevision } from './large-revision.ts';
 
 /** What an event costs beside its KeyValues, in memory and on the wire. */
 const OVERHEAD_BYTES = 16;
@@ -43,13 +42,22 @@ export interface EventChunk {
   readonly next: number | undefined;
 }
 
+/** A large revision (large-revision.ts), as the responses that refer to it see it. */
+export interface PinnedEvents {
+  /** False if it has lost its pin and was compacted since. Nothing may be read then. */
+  readonly isReadable: boolean;
+  /** Each response that is queued or being sent has a reference. The last release ends the pin. */
+  retain(): void;
+  release(): void;
+}
+
 let lists = 0;
 
 export class EventList {
   /** Identifies the list in the keys of caches. */
   readonly id: number = lists++;
   /** Set in a LargeEventList: its events are in the store, and `events` is empty. */
-  large: LargeRevision | undefined = undefined;
+  large: PinnedEvents | undefined = undefined;
   readonly events: SharedEvent[];
   /** The revisions of the first and of the last event. 0 while there is none. */
   firstRevision = 0;

@@ -6,13 +6,14 @@
  *     operations   0 ......... 400,000 ......... 999,999
  *     [o/4, o/5)               |--------|                  LargeEventList: from 400,000, to 500,000
  *
- * The revision is pinned against compaction until its last response is sent, but for PIN_MS_MAX at most.
+ * The revision is pinned against compaction until its last response is sent, or until no stream has read from it for
+ * PIN_IDLE_MS.
  */
 
 import { type Clock, inRange, type KeyRange, present, STEP_BYTES, type Steps, type Timer } from '../base/index.ts';
 import type { Event, History, PinnedRevision } from '../mvcc/index.ts';
-import { type EventChunk, EventList, SharedEvent } from './event-list.ts';
-import { PIN_MS_MAX } from './limits.ts';
+import { type EventChunk, EventList, type PinnedEvents, SharedEvent } from './event-list.ts';
+import { PIN_IDLE_MS } from './limits.ts';
 import type { Bucket, WatcherGroup } from './watcher-group.ts';
 
 /** Opens the large revisions of one store, and knows those that are pinned. */
@@ -44,13 +45,14 @@ export class LargeRevisions {
   }
 }
 
-export class LargeRevision {
+export class LargeRevision implements PinnedEvents {
   readonly main: number;
   readonly #all: LargeRevisions;
   #pin: PinnedRevision | undefined;
   #expiry: Timer | undefined;
   /** The scan, and each response that is queued or being sent. */
   #references = 1;
+  #wasRead = false;
 
   constructor(all: LargeRevisions, main: number) {
     this.main = main;
@@ -63,7 +65,6 @@ export class LargeRevision {
     return this.#all.readMax;
   }
 
-  /** False if it has lost its pin and was compacted since. Nothing may be read then. */
   get isReadable(): boolean {
     return this.#pin !== undefined || this.#all.history.compactRevision < this.main;
   }
@@ -82,11 +83,12 @@ export class LargeRevision {
         }
       }
     }
-    if (this.#pin !== undefined) this.#expiry = this.#all.clock.after(PIN_MS_MAX, () => this.unpin());
+    if (this.#pin !== undefined) this.#unpinWhenIdle();
     return lists;
   }
 
   eventsOf(from: number, to: number): readonly Event[] {
+    this.#wasRead = true;
     return this.#pin?.eventsOf(from, to) ?? this.#all.history.eventsOf(this.main, from, to);
   }
 
@@ -107,6 +109,11 @@ export class LargeRevision {
     this.#pin?.release();
     this.#pin = undefined;
     this.#all.pinned.delete(this);
+  }
+
+  #unpinWhenIdle(): void {
+    this.#wasRead = false;
+    this.#expiry = this.#all.clock.after(PIN_IDLE_MS, () => (this.#wasRead ? this.#unpinWhenIdle() : this.unpin()));
   }
 }
 

@@ -26,8 +26,8 @@ export const COALESCED_BYTES_MAX: number = 64 * KIB;
  */
 export const UNSENT_BYTES_MAX: number = 8 * MIB;
 
-/** How long a client that has not read a large revision yet can delay a compaction. */
-export const PIN_MS_MAX = 60_000;
+/** A large revision that no stream reads during such a period stops delaying compactions. */
+export const PIN_IDLE_MS = 60_000;
 
 /** The limits that tests lower. */
 export interface WatchLimits {

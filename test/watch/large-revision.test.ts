@@ -1,7 +1,7 @@
 /** How long a large revision stays pinned. The property test checks its events. */
 
 import { expect, test } from 'vitest';
-import { PIN_MS_MAX, PLAIN, WATCH_LIMITS, WatchableStore, type WatchStream } from '../../src/watch/index.ts';
+import { PIN_IDLE_MS, PLAIN, WATCH_LIMITS, WatchableStore, type WatchStream } from '../../src/watch/index.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { takeResponse } from '../support/take-response.ts';
 import { FakeHistory } from './fake-history.ts';
@@ -46,7 +46,7 @@ test('cancelled watchers and closed streams release the revision', () => {
 test.each(['a stalled client', 'a snapshot'])('%s ends the pin; the events are lost only if compacted', (cause) => {
   const { history, clock, store, streams } = deleted();
   if (cause === 'a snapshot') store.restore();
-  else clock.advance(PIN_MS_MAX);
+  else clock.advance(PIN_IDLE_MS);
   expect(history.pins).toBe(0);
   const taken = streams.map((stream, i) => {
     history.compact(2 + i);

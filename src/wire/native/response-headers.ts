@@ -2,11 +2,11 @@
  * The header blocks that the server sends: complete HEADERS frames, made once. A stream only writes its id into its
  * copy.
  *
- *     headers        :status 200, content-type, grpc-accept-encoding                first
- *     trailers       grpc-status, grpc-message                                      last
- *     trailers only  both in one                                                    an error before any message
- *     rejection      :status 415                                                    the request is not gRPC
- *     http           :status 200, content-type, ...                                 the response to a plain HTTP request
+ *     headers        :status 200, content-type, grpc-accept-encoding    first
+ *     trailers       grpc-status, grpc-message                          last
+ *     trailers only  both in one                                        an error before any message
+ *     rejection      :status 415                                        the request is not gRPC
+ *     http           :status 200, content-type, ...                     the response to a plain HTTP request
  *
  * Fields are literals that the client does not store (RFC 7541, 6.2.2), so a block means the same on every connection
  * at any time. Indexed fields would save about thirty bytes a call, and need a block of its own for each connection.

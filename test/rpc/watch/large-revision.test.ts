@@ -3,7 +3,7 @@
 import { expect, test, vi } from 'vitest';
 import { keyOf, STEP_RECORDS, Status } from '../../../src/base/index.ts';
 import type { etcdserverpb as pb } from '../../../src/gen/etcd.js';
-import { PIN_MS_MAX } from '../../../src/watch/index.ts';
+import { PIN_IDLE_MS } from '../../../src/watch/index.ts';
 import { Conversation } from './conversation.ts';
 
 const KEYS = Array.from({ length: 8 * STEP_RECORDS }, (_, i) => `k${String(i).padStart(4, '0')}`);
@@ -55,7 +55,7 @@ test('fragments are read at the pace of the client, and once for watchers that g
   talk.stream.read();
   const messages = [...first, ...(await talk.messages(1))];
   expect(keysOf(messages)).toEqual([...KEYS, ...KEYS]);
-  expect(messages.map(({ fragment }) => (fragment === true ? '+' : '.')).join('')).toMatch(/^(\+{3,}\.){2}$/);
+  expect(messages.map(({ fragment }) => (fragment ? '+' : '.')).join('')).toMatch(/^(\+{3,}\.){2}$/);
   // The event that does not fit into a chunk is read again for the next one.
   expect(previous.mock.calls.length).toBeLessThan(KEYS.length * 1.01);
 });
@@ -69,12 +69,25 @@ test('a client that leaves in the middle releases the revision', async () => {
   expect(talk.history.pins).toBe(0);
 });
 
+test('a slow client gets everything as long as it reads, although the revision was compacted', async () => {
+  const talk = await deleting({ ...ALL, prev_kv: true, fragment: true });
+  talk.stream.credit = 1;
+  const messages = await talk.messages(1);
+  talk.history.compact(3);
+  while (messages.at(-1)?.fragment === true && talk.stream.failed === undefined) {
+    talk.clock.advance(PIN_IDLE_MS - 10);
+    talk.stream.read(1);
+    messages.push(...(await talk.messages(1)));
+  }
+  expect(keysOf(messages)).toEqual(KEYS);
+});
+
 test('a client that stalls until the revision is compacted loses its stream, and skips no event', async () => {
   const talk = await deleting({ ...ALL, prev_kv: true, fragment: true });
   talk.stream.credit = 1;
   await talk.messages(1);
   talk.write('k0007=new');
-  talk.clock.advance(PIN_MS_MAX);
+  talk.clock.advance(2 * PIN_IDLE_MS);
   talk.history.compact(4);
   talk.stream.read();
   expect(await talk.messages(1)).toEqual([]);
