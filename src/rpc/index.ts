@@ -33,6 +33,6 @@ export * from './services.ts';
 export { checkTxn } from './validation.ts';
 export type { SentObserver } from './watch/send-loops.ts';
 export { REPLICA_METADATA } from './watch/server-watch-stream.ts';
-export { memberWatchAccess, type Permit, type WatchAccess } from './watch/watch-authorizer.ts';
+export { memberWatchAccess, type WatchAccess, type WatchPermissions } from './watch/watch-authorizer.ts';
 export { watchMethod } from './watch/watch-method.ts';
 export type { WatchOptions } from './watch/watch-service.ts';

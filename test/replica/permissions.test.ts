@@ -97,7 +97,7 @@ class World {
   async watch(key: string): Promise<ErrorCode | undefined> {
     const range = { key, end: undefined };
     await this.alice.learn(range);
-    return this.authorizer.permitOf(CALL).rejectionOfCreate(range);
+    return this.authorizer.permissionsOf(CALL).rejectionOfCreate(range);
   }
 
   async watchOwn(count: number): Promise<void> {

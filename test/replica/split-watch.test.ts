@@ -52,7 +52,7 @@ async function setup() {
     progressIntervalMs: 600_000,
     requestBytesMax: 1_000_000,
     observe: () => undefined,
-    access: { permitOf: () => PERMIT },
+    access: { permissionsOf: () => PERMIT },
   }).handler as DuplexHandler;
   const requests: string[] = [];
   const closed = vi.fn<() => void>();

@@ -5,7 +5,7 @@
 
 import { type Bytes, EMPTY_BYTES, ERRORS, type KeyRange, RequestError, rangeOf } from '../../base/index.ts';
 import { decodeWatchRequest } from '../../codec/index.ts';
-import type { Permit, WatchAccess } from '../../rpc/index.ts';
+import type { WatchAccess, WatchPermissions } from '../../rpc/index.ts';
 import { type CallContext, type CallStatus, type DuplexHandler, HeldStream } from '../../wire/index.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 import type { CallerPermissions } from './caller-permissions.ts';
@@ -37,7 +37,7 @@ export class ReplicaAuthorizer implements WatchAccess {
   }
 
   /**
-   * Guards Watch.Watch. A new watcher waits until its permission is known (see permitOf). The stream ends when its
+   * Guards Watch.Watch. A new watcher waits until its permission is known (see permissionsOf). The stream ends when its
    * caller loses a permission.
    */
   guardWatch(handler: DuplexHandler): DuplexHandler {
@@ -54,7 +54,7 @@ export class ReplicaAuthorizer implements WatchAccess {
     };
   }
 
-  permitOf(call: CallContext): Permit {
+  permissionsOf(call: CallContext): WatchPermissions {
     return {
       allowsAll: true,
       reasonToCancel: () => undefined,

@@ -40,7 +40,7 @@ import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
 import type { Control } from './response-encoder.ts';
 import type { Sending, Sent } from './send-loops.ts';
-import type { Permit } from './watch-authorizer.ts';
+import type { WatchPermissions } from './watch-authorizer.ts';
 import type { WatchService } from './watch-service.ts';
 
 /** Responses that may wait in ctrlStream. At this number the stream is not read. */
@@ -65,7 +65,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   readonly #stream: DuplexStream;
   readonly #call: CallContext;
   readonly #watchStream: WatchStream;
-  readonly #authorizer: Permit;
+  readonly #authorizer: WatchPermissions;
   /** Created with the first watcher with progress_notify. */
   #progress: ProgressTicker | undefined;
   /** Undefined while empty. */
@@ -93,7 +93,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     this.#reviewed = service.review.changes;
     this.#stream = stream;
     this.#call = call;
-    this.#authorizer = access.permitOf(call);
+    this.#authorizer = access.permissionsOf(call);
     this.#watchStream = watchable.newWatchStream(this);
   }
 

@@ -9,7 +9,7 @@ import type { Member } from '../../node/index.ts';
 import type { CallContext } from '../../wire/index.ts';
 import type { Callers } from '../auth/callers.ts';
 
-export interface Permit {
+export interface WatchPermissions {
   /** Why a watcher of this range may not be created; undefined if it may. */
   rejectionOfCreate(range: KeyRange): ErrorCode | undefined;
   /** Whether the user may watch everything, so that watchers need not be checked one by one. */
@@ -20,7 +20,7 @@ export interface Permit {
 
 /** Where the watch service gets permissions from. */
 export interface WatchAccess {
-  permitOf(call: CallContext): Permit;
+  permissionsOf(call: CallContext): WatchPermissions;
   /** The user's name, for /debug/watchers and the console. */
   userOf?(call: CallContext): string | undefined;
   /** Calls `listener` when users, roles or permissions have changed. */
@@ -29,13 +29,13 @@ export interface WatchAccess {
 
 export function memberWatchAccess(member: Pick<Member, 'auth' | 'authTracker'>, callers: Callers): WatchAccess {
   return {
-    permitOf: (call) => new WatchAuthorizer(member, callers, call),
+    permissionsOf: (call) => new WatchAuthorizer(member, callers, call),
     userOf: (call) => callers.userOf(call),
     onChanged: (listener) => member.authTracker.onAuthChanged(listener),
   };
 }
 
-class WatchAuthorizer implements Permit {
+class WatchAuthorizer implements WatchPermissions {
   readonly #member: Pick<Member, 'auth'>;
   readonly #callers: Callers;
   readonly #call: CallContext;
