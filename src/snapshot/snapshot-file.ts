@@ -4,7 +4,7 @@
  *     [ an etcd database, or our own format ......... ][ SHA-256, 32 bytes ]
  *       whole pages of 512 bytes                         of everything before it
  *
- * The file is read in pieces, because it may be larger than memory. A gzip file, and the copy in a replica's directory,
+ * The file is read in chunks, because it may be larger than memory. A gzip file, and the copy in a replica's directory,
  * are first written into a file without a name, which the system removes when the process ends.
  */
 
@@ -24,7 +24,7 @@ import { NoEtcdSnapshotError } from './etcd/etcd-import.ts';
 const PAGE_BYTES = 512;
 const HASH_BYTES = 32;
 const CHUNK_BYTES = 256 * 1024;
-/** A page that follows the last one read at this distance is the beginning of a larger piece. */
+/** A page that follows the last one read at this distance is the beginning of a larger chunk. */
 const NEAR_BYTES = 64 * 1024;
 
 /** The program of the thread that reads the file for its hash, as text: it works wherever this file is installed. */
@@ -202,7 +202,7 @@ const PACKED: readonly (readonly [name: string, beginning: Bytes])[] = [
 ];
 
 const OURS = bytesOf('watchraft snapshot ');
-/** As much as tells what a file is: the first two pages of a database, one of which may be corrupt. */
+/** Enough to recognize a file: the first two pages of a database, one of which may be corrupt. */
 const BEGINNING_BYTES = 2 * 4096;
 
 function formatOf(path: string, source: BoltSource): SnapshotFile['format'] {

@@ -140,7 +140,7 @@ function read(argv: readonly string[]): Line {
       history: text,
       identity: text,
       'to-file': text,
-      // A flag of etcdutl without effect: the file is read in pieces, not mapped into memory.
+      // A flag of etcdutl without effect: the file is read in chunks, not mapped into memory.
       'initial-memory-map-size': text,
       'write-out': { type: 'string', short: 'w' },
     },

@@ -15,7 +15,7 @@ import { EtcdImport, fromPeerSnapshot, type SnapshotFile, withSnapshotFile } fro
 import { errorCode, LevelDatabases, NodeDisk, openDataDirectory } from '../../storage/index.ts';
 import { replicaCopy } from './replica-copy.ts';
 
-/** The log of the new member has nothing in it, and begins anew when the member starts. */
+/** The log of the new member has nothing in it, and restarts when the member starts. */
 const LOG_BYTES: number = 1024 * 1024;
 
 export interface RestoreRequest {
@@ -36,10 +36,10 @@ export async function restoreFile({ file, build, server, bump, checksHash, logge
   const problem = bootstrapProblem(config);
   if (problem !== undefined) throw new Error(problem);
   const { dataDirectory } = config;
-  await emptyPlaces(config);
+  await emptyDirectories(config);
   await withSnapshotFile(build === undefined ? file : { name: file, build }, replicaCopy, async (snapshot) => {
     // Again, because a member may have started there while the file was unpacked.
-    const places = await emptyPlaces(config);
+    const directories = await emptyDirectories(config);
     await reserve(dataDirectory);
     try {
       const hash = checksHash ? snapshot.checkHash() : Promise.resolve();
@@ -58,7 +58,7 @@ export async function restoreFile({ file, build, server, bump, checksHash, logge
         );
       }
     } catch (error) {
-      for (const place of places) await emptyAgain(place);
+      for (const directory of directories) await emptyAgain(directory);
       throw error;
     }
   });
@@ -83,7 +83,7 @@ async function restoreInto(
     tables: new LevelDatabases(),
     wal: { segmentBytes: LOG_BYTES },
     isForRestore: true,
-    // Whatever fails is told by a rejection.
+    // Every failure also rejects the call that meets it.
     backend: { clock, onFailure: () => undefined },
   });
   const { revision } = await restoreSnapshot({
@@ -99,17 +99,18 @@ async function restoreInto(
 }
 
 /** A directory that holds nothing yet. */
-interface Place {
+interface EmptyDirectory {
   readonly path: string;
   readonly isThere: boolean;
 }
 
 const notEmpty = (dataDirectory: string): string => `data-dir "${dataDirectory}" not empty or could not be read`;
 
-async function emptyPlaces({ dataDirectory, walDirectory }: ServerConfig): Promise<Place[]> {
-  const places = [await emptyPlace(dataDirectory, notEmpty(dataDirectory))];
-  if (walDirectory !== undefined) places.push(await emptyPlace(walDirectory, `wal-dir "${walDirectory}" exists`));
-  return places;
+async function emptyDirectories({ dataDirectory, walDirectory }: ServerConfig): Promise<EmptyDirectory[]> {
+  const directories = [await emptyDirectory(dataDirectory, notEmpty(dataDirectory))];
+  if (walDirectory !== undefined)
+    directories.push(await emptyDirectory(walDirectory, `wal-dir "${walDirectory}" exists`));
+  return directories;
 }
 
 /** Only the restore that has made `member` may fill the directory, and empty it after a failure. */
@@ -123,7 +124,7 @@ async function reserve(dataDirectory: string): Promise<void> {
 }
 
 /** Rejects with `rejection` if there is something in it. */
-async function emptyPlace(path: string, rejection: string): Promise<Place> {
+async function emptyDirectory(path: string, rejection: string): Promise<EmptyDirectory> {
   try {
     if ((await namesIn(path)).length > 0) throw new Error(rejection);
     return { path, isThere: true };
@@ -137,7 +138,7 @@ async function emptyPlace(path: string, rejection: string): Promise<Place> {
 const namesIn = async (path: string): Promise<string[]> =>
   (await readdir(path)).filter((name) => name !== 'lost+found');
 
-async function emptyAgain({ path, isThere }: Place): Promise<void> {
+async function emptyAgain({ path, isThere }: EmptyDirectory): Promise<void> {
   if (!isThere) return await rm(path, { recursive: true, force: true });
   for (const name of await namesIn(path)) await rm(join(path, name), { recursive: true, force: true });
 }

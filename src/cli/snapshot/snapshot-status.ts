@@ -11,7 +11,7 @@ export async function snapshotStatus(path: string, format: StatusFormat): Promis
   return withSnapshotFile(path, replicaCopy, async (file) => {
     // etcd's own database has no hash.
     if (file.hasHash) await file.checkHash();
-    return told(await statusOf(file), format);
+    return formatted(await statusOf(file), format);
   });
 }
 
@@ -32,7 +32,7 @@ async function statusOf(file: SnapshotFile): Promise<Status> {
   return { hash: crc, revision, totalKey: records, totalSize: file.bytes, version: SERVER_VERSION };
 }
 
-function told(status: Status, format: StatusFormat): string {
+function formatted(status: Status, format: StatusFormat): string {
   const { hash, revision, totalKey, totalSize, version } = status;
   switch (format) {
     case 'simple':
