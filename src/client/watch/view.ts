@@ -56,7 +56,7 @@ export interface ViewEvents<T> {
 interface Entry<T> {
   readonly name: string;
   readonly revision: number;
-  /** Of the value's bytes. In another history a key may have another value at the same revision. */
+  /** The CRC of the value. In another history a key may have another value at the same revision. */
   readonly checksum: number;
   /** The last valid value, if there was one. */
   readonly value: { readonly parsed: T } | undefined;
