@@ -2,8 +2,9 @@
 
 import { expect, test } from 'vitest';
 import { SeededPrng } from '../../src/base/index.ts';
+import { MERGE_BYTES_MIN } from '../../src/storage/backend/deleted-space.ts';
 import { LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
-import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
+import { makeTemporaryDirectory, removeDirectory, withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
 
 const VALUE_BYTES = 64 * 1024;
@@ -82,4 +83,29 @@ test('LevelDB: small stores can be defragmented, too, and repeatedly', async () 
   } finally {
     await removeDirectory(directory);
   }
+});
+
+test('LevelDB: a compaction that deletes much frees its space without a defragmentation', async () => {
+  await withTemporaryDirectory(async (directory) => {
+    const onFailure = (error: Error): void => expect.fail(String(error));
+    const backend = await RecordBackend.open(await LevelDatabase.open(directory), { ...UNGATHERED, onFailure });
+    const last = 10 + MERGE_BYTES_MIN / VALUE_BYTES;
+    const commit = (currentRevision: number, compacted: number): void => {
+      backend.putStoreMark({ currentRevision, compactRevision: compacted, finishedCompactRevision: compacted });
+      backend.commit({ index: currentRevision + compacted, term: 1 });
+    };
+    const prng = new SeededPrng(1);
+    for (let main = 2; main <= last; main++) {
+      backend.putRecord(main, 0, false, noise(prng));
+      commit(main, -1);
+    }
+    await backend.checkpoint();
+    expect(backend.sizeBytes()).toBeGreaterThan(MERGE_BYTES_MIN);
+    for (let main = 3; main < last; main++) backend.deleteRecord(main, 0);
+    commit(last, last);
+    await expect.poll(() => backend.reclaimableBytes(), { timeout: 30_000 }).toBeLessThan(VALUE_BYTES);
+    expect(backend.sizeBytes()).toBeLessThan(4 * VALUE_BYTES);
+    for (const main of [2, last]) expect(backend.getRecord(main, 0)).toHaveLength(VALUE_BYTES);
+    await backend.close();
+  });
 });

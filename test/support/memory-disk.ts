@@ -40,11 +40,13 @@ class Content {
 
   apply(change: Change): void {
     const sizeBytes = change.kind === 'write' ? change.position + change.bytes.length : change.sizeBytes;
-    if (sizeBytes > this.bytes.length || (change.kind === 'truncate' && sizeBytes < this.bytes.length)) {
-      const resized = new Uint8Array(sizeBytes);
-      resized.set(this.bytes.subarray(0, sizeBytes));
-      this.bytes = resized;
-    }
+    if (change.kind === 'truncate' && sizeBytes < this.bytes.length) this.bytes = this.bytes.slice(0, sizeBytes);
+    else if (sizeBytes > this.bytes.buffer.byteLength) {
+      // With spare capacity, so that many small appends do not copy the file each time.
+      const grown = new Uint8Array(new ArrayBuffer(Math.max(sizeBytes, 2 * this.bytes.length)), 0, sizeBytes);
+      grown.set(this.bytes);
+      this.bytes = grown;
+    } else if (sizeBytes > this.bytes.length) this.bytes = new Uint8Array(this.bytes.buffer, 0, sizeBytes);
     if (change.kind === 'write') this.bytes.set(change.bytes, change.position);
   }
 }

@@ -20,6 +20,7 @@ import {
   SnapshotRejectedError,
 } from './backend.ts';
 import { BatchWriter } from './batch-writer.ts';
+import { DeletedSpace, type KeyRange } from './deleted-space.ts';
 import type { OrderedTable } from './ordered-table.ts';
 import { CACHE_BYTES, RecordCache } from './record-cache.ts';
 import {
@@ -43,8 +44,6 @@ import { openLayout } from './table-layout.ts';
 import { readSummary } from './table-summary.ts';
 import { deleteUnfinishedRevision } from './unfinished-revision.ts';
 
-/** How much of the store is compacted in one step when it is defragmented. */
-const DEFRAGMENTED_BYTES = 64 * 1024 * 1024;
 /**
  * A larger value from the table is returned as it is. A copy in the cache would cost as much as reading it again from
  * LevelDB's block cache, and would evict many small records.
@@ -54,8 +53,6 @@ const COPIED_BYTES_MAX = 2048;
 const SUMMARY_BYTES = 80;
 /** How often a snapshot checks whether the last deletions of a compaction have been committed. */
 const COMMIT_POLL_MS = 10;
-const BEFORE_ALL_KEYS = '!';
-const AFTER_ALL_KEYS = '\u007f';
 
 export class RecordBackend implements DurableBackend {
   readonly mark: StoreMark;
@@ -71,8 +68,9 @@ export class RecordBackend implements DurableBackend {
   #applied: Applied;
   readonly #totals: RecordTotals;
   #bytes: number;
-  /** The size of the records that were deleted since the table was last defragmented. */
-  #deletedBytes: number;
+  readonly #deleted: DeletedSpace;
+  /** A compaction has finished since the last commit. */
+  #hasCompacted = false;
   readonly #states = new Map<string, Bytes>();
   readonly #snapshots = new Set<StateSnapshot>();
   /** Snapshots that are open or being opened: all, and those for clients and peers. */
@@ -94,7 +92,7 @@ export class RecordBackend implements DurableBackend {
     this.#totals = new RecordTotals(found.count, found.hashSum);
     this.#bytes = found.bytes;
     // An earlier run may have left deleted records.
-    this.#deletedBytes = Math.max(0, this.sizeBytes() - found.bytes);
+    this.#deleted = new DeletedSpace(Math.max(0, this.sizeBytes() - found.bytes), (ranges) => this.#merge(ranges));
     this.#writer = new BatchWriter(table, {
       ...options,
       summary: () => encodeSummary(this.#summary()),
@@ -158,11 +156,12 @@ export class RecordBackend implements DurableBackend {
     this.#writer.delete(recordKey(main, sub));
     this.#totals.remove(main, sub);
     this.#bytes = Math.max(0, this.#bytes - bytes);
-    this.#deletedBytes += bytes;
+    this.#deleted.deleted(main, bytes);
   }
 
   putStoreMark(mark: StoreMark): void {
     this.#writer.change();
+    this.#hasCompacted ||= mark.finishedCompactRevision > this.#mark.finishedCompactRevision;
     this.#mark = mark;
   }
 
@@ -228,6 +227,8 @@ export class RecordBackend implements DurableBackend {
     this.#applied = applied;
     this.#options.failpoints?.hit('afterWritebackBuf');
     this.#writer.commit();
+    if (this.#hasCompacted) this.#deleted.compacted(this.#bytes);
+    this.#hasCompacted = false;
   }
 
   pressure(): Promise<void> | undefined {
@@ -282,15 +283,17 @@ export class RecordBackend implements DurableBackend {
     this.#writer.fail(error);
   }
 
-  async defragment(): Promise<void> {
-    const deletedBytes = this.#deletedBytes;
+  defragment(): Promise<void> {
+    return this.#deleted.defragment(this.sizeBytes(), this.#mark.currentRevision);
+  }
+
+  async #merge(ranges: Iterable<KeyRange>): Promise<void> {
     await this.#writer.written();
-    for (const [from, to] of defragmentRanges(this.sizeBytes(), this.#mark.currentRevision)) {
+    for (const [from, to] of ranges) {
       this.#writer.checkWritable();
       await this.#table.compact(from, to);
     }
     await this.checkpoint();
-    this.#deletedBytes -= deletedBytes;
   }
 
   sizeBytes(): number {
@@ -299,7 +302,7 @@ export class RecordBackend implements DurableBackend {
   }
 
   reclaimableBytes(): number {
-    const deleted = this.#deletedBytes;
+    const deleted = this.#deleted.bytes;
     // LevelDB compresses, so only the ratio of deleted to all records is known.
     return deleted === 0 ? 0 : Math.round((this.sizeBytes() * deleted) / (this.#bytes + deleted));
   }
@@ -365,19 +368,4 @@ export class RecordBackend implements DurableBackend {
       bytes: Math.round(this.#bytes),
     };
   }
-}
-
-/**
- * Divides the keys of a store of this size into ranges of about DEFRAGMENTED_BYTES. Compacting one takes a thread of
- * Node's pool, which also syncs the log, and closing the table waits for it.
- */
-function* defragmentRanges(bytes: number, currentRevision: number): Iterable<readonly [from: string, to: string]> {
-  const count = Math.ceil(bytes / DEFRAGMENTED_BYTES);
-  let from = BEFORE_ALL_KEYS;
-  for (let range = 1; range < count; range++) {
-    const to = recordKey(Math.floor((currentRevision * range) / count), 0);
-    yield [from, to];
-    from = to;
-  }
-  yield [from, AFTER_ALL_KEYS];
 }

@@ -51,7 +51,7 @@ export interface WalContents {
   readonly entries: readonly Entry[];
   readonly lastIndex: number;
   readonly segments: readonly Segment[];
-  /** Of the last segment: its tag, the offset of the next record, the chain's value there, and the file's size. */
+  /** The last segment's tag, the offset of the next record, the chain's value there, and the file's size. */
   readonly tag: Bytes;
   readonly position: number;
   readonly crc: number;

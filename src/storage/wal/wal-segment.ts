@@ -16,8 +16,8 @@ import type { Clock, Timer } from '../../base/index.ts';
 import { type Disk, type DiskFile, errorCode, isOutOfSpace } from '../disk/disk.ts';
 import { fillWithZeros, Pace } from './wal-zeros.ts';
 
-/** The size of etcd's segments. */
-export const SEGMENT_BYTES: number = 64 * 1024 * 1024;
+/** Half the size of etcd's segments: a new log zero-fills about four of them before it only recycles. */
+export const SEGMENT_BYTES: number = 32 * 1024 * 1024;
 /**
  * A log begins with a small file, which is made and read quickly. Each of the next is so many times as large, up to the
  * full size.

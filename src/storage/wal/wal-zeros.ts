@@ -20,7 +20,7 @@ export const ZEROS_PAUSE_MS = 25;
  * Zeros are written in chunks of this size. Linux caches a file in folios as large as the writes that made them, and
  * each later write and sync goes through a whole folio. So large chunks make small appends slow.
  */
-const ZEROS = new Uint8Array(32 * 1024);
+const ZEROS = new Uint8Array(8 * 1024);
 
 /** Writes zeros to [from, to) of a file at once, without a sync. For a slice or a group. */
 export function writeZeros(file: DiskFile, from: number, to: number): void {
