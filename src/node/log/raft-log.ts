@@ -1,13 +1,13 @@
 /**
- * The log of a cluster: drives the Raft core. It carries out everything that the core asks for in a Ready, in the order
+ * The log of a cluster: drives the Raft core. It carries out each Ready of the core, in the order
  * that raft/ready.ts demands:
  *
  *     tick, message, proposal -> raft -> Ready: write    -> WAL, and when it is synced: raft.persisted -> Ready ...
- *                                               messages -> transport, at once, while the write is under way
+ *                                               messages -> transport, at once, while the write is in flight
  *                                               committed -> the owner, who applies them and calls applied()
  *                                               reads, proposals -> their callers
  *
- * All input of one turn is handled together at its end: one propose, one Ready, one write.
+ * All input of one event-loop iteration is handled together at its end: one propose, one Ready, one write.
  */
 
 import type { Bytes, Clock, Failpoints, RequestError, Timer } from '../../base/index.ts';
@@ -70,14 +70,14 @@ export class RaftLog implements ReplicatedLog {
   /** The leader's id in both forms. Every call needs it, and converting it is slow. */
   #leaderName: string | undefined;
   #leader = 0n;
-  #turnEndAsked = false;
-  /** A read was rejected. None is asked for until the next tick, or until leadership changes. */
+  #isReadyScheduled = false;
+  /** A read was rejected. No ReadIndex request is sent until the next tick, or until leadership changes. */
   #isReadRejected = false;
   #isPumping = false;
   #closed = false;
   /** The last entries of the snapshots that are being sent. */
   readonly #sending: number[] = [];
-  readonly #pauses: SnapshotBackoff;
+  readonly #backoff: SnapshotBackoff;
   /** Members that got a snapshot and are catching up: how many entries each lacked at the last release. */
   readonly #lacking = new Map<string, number>();
   /** Set while a snapshot replaces the state and the log. */
@@ -87,7 +87,7 @@ export class RaftLog implements ReplicatedLog {
   #countedAt = 0;
   #uncounted = 0;
   #commitTimer: Timer | undefined;
-  /** Heartbeats that this member, as the leader, has sent late: its event loop was held. */
+  /** Heartbeats that this member, as the leader, has sent late: its event loop was blocked. */
   lateHeartbeats = 0;
 
   constructor(options: RaftLogOptions) {
@@ -96,12 +96,12 @@ export class RaftLog implements ReplicatedLog {
     this.#proposals = new ProposalQueue({
       ...options,
       isConnected: (member) => options.transport.isConnected(member),
-      wake: () => this.#askForTurnEnd(),
+      wake: () => this.#scheduleReady(),
     });
     this.#reads = new ReadQueue(options.clock, options.leaderlessMs, () => this.#raft.readIndex());
-    this.#pauses = new SnapshotBackoff(options.clock);
+    this.#backoff = new SnapshotBackoff(options.clock);
     this.#tickLater();
-    this.#askForTurnEnd();
+    this.#scheduleReady();
   }
 
   get term(): number {
@@ -153,20 +153,20 @@ export class RaftLog implements ReplicatedLog {
 
   readIndex(): Promise<number> {
     const index = this.#reads.readIndex();
-    this.#askForTurnEnd();
+    this.#scheduleReady();
     return index;
   }
 
   /** Starts an election. */
   campaign(): void {
     this.#raft.campaign();
-    this.#askForTurnEnd();
+    this.#scheduleReady();
   }
 
-  /** Asks the member named `target` to lead. */
+  /** Transfers leadership to the member named `target`. */
   transferLeadership(target: string): TransferResult {
     const result = this.#raft.transferLeadership(target);
-    this.#askForTurnEnd();
+    this.#scheduleReady();
     return result;
   }
 
@@ -186,12 +186,12 @@ export class RaftLog implements ReplicatedLog {
       this.#countTicks();
       this.#raft.step(message);
     });
-    this.#askForTurnEnd();
+    this.#scheduleReady();
   }
 
   /** This member has connected to this one. */
   met(member: MemberId): void {
-    this.#pauses.met(member);
+    this.#backoff.met(member);
   }
 
   reportDown(member: MemberId, isDown: boolean): void {
@@ -200,7 +200,7 @@ export class RaftLog implements ReplicatedLog {
       this.#countTicks();
       this.#raft.reportDown(member, isDown);
     });
-    this.#askForTurnEnd();
+    this.#scheduleReady();
   }
 
   /**
@@ -219,9 +219,9 @@ export class RaftLog implements ReplicatedLog {
   applied(index: number, term: number): void {
     this.#raft.appliedTo(index);
     this.#proposals.applied(index, term);
-    // Mostly there is nothing to do, and the end of the turn needs no work.
+    // Mostly there is nothing to do, and no Ready needs to be scheduled.
     this.#guarded(() => {
-      if (this.#raft.gather()) this.#askForTurnEnd();
+      if (this.#raft.gather()) this.#scheduleReady();
     });
   }
 
@@ -242,9 +242,9 @@ export class RaftLog implements ReplicatedLog {
     this.#closed = true;
     this.#ticker?.cancel();
     this.#commitTimer?.cancel();
-    this.#pauses.stop();
+    this.#backoff.stop();
     this.#reads.stop();
-    // Installing ends with a write to the log. If there is no room for it, the next start writes it.
+    // Installing ends with a write to the log. If there is no space for it, the next start writes it.
     this.#options.wal.stopWaiting();
     await this.#installing?.catch(() => undefined);
     await this.#options.wal.close();
@@ -334,11 +334,11 @@ export class RaftLog implements ReplicatedLog {
     this.#setTicker();
   }
 
-  #askForTurnEnd(): void {
-    if (this.#turnEndAsked || this.#closed) return;
-    this.#turnEndAsked = true;
+  #scheduleReady(): void {
+    if (this.#isReadyScheduled || this.#closed) return;
+    this.#isReadyScheduled = true;
     this.#options.clock.after(0, () => {
-      this.#turnEndAsked = false;
+      this.#isReadyScheduled = false;
       this.#guarded(() => {
         this.#countTicks();
         this.#proposals.handOver();
@@ -361,7 +361,7 @@ export class RaftLog implements ReplicatedLog {
     }
   }
 
-  /** Carries out everything that Raft asks for. */
+  /** Carries out every Ready that Raft has. */
   #pump(): void {
     if (this.#isPumping || this.#closed) return;
     this.#isPumping = true;
@@ -393,16 +393,16 @@ export class RaftLog implements ReplicatedLog {
     if (ready.messages.length > 0) this.#send(ready.messages);
     if (ready.softState !== undefined) {
       owner.leadershipChanged(ready.softState);
-      this.#askForTurnEnd();
+      this.#scheduleReady();
     }
-    if (ready.proposals.length > 0) this.#proposals.answered(ready.proposals);
+    if (ready.proposals.length > 0) this.#proposals.forwarded(ready.proposals);
     if (ready.softState !== undefined) this.#proposals.leaderChanged();
     if (ready.committed.length > 0) owner.committed(ready.committed);
-    if (ready.reads.length > 0) this.#answerReads(ready.reads);
+    if (ready.reads.length > 0) this.#resolveReads(ready.reads);
     if (ready.softState !== undefined) this.#resumeReads();
   }
 
-  #answerReads(reads: Ready['reads']): void {
+  #resolveReads(reads: Ready['reads']): void {
     for (const read of reads) this.#reads.resolve(read);
     if (reads.some(({ index }) => index === undefined)) this.#isReadRejected = true;
   }
@@ -410,7 +410,7 @@ export class RaftLog implements ReplicatedLog {
   #resumeReads(): void {
     if (!this.#isReadRejected) return;
     this.#isReadRejected = false;
-    this.#askForTurnEnd();
+    this.#scheduleReady();
   }
 
   #send(messages: readonly Message[]): void {
@@ -429,10 +429,10 @@ export class RaftLog implements ReplicatedLog {
     return kind === 'heartbeat' && this.#options.failpoints?.hit('raftDropHeartbeat') !== undefined;
   }
 
-  /** Never rejects: Raft is told whether it has arrived, and tries again if necessary. */
+  /** Never rejects: Raft gets a report of whether it has arrived, and tries again if necessary. */
   async #sendSnapshot(message: MessageOf<'installSnapshot'>): Promise<void> {
     const { owner, transport } = this.#options;
-    this.#pauses.sending(message.to);
+    this.#backoff.sending(message.to);
     let arrived = false;
     let taken: number | undefined;
     try {
@@ -453,17 +453,17 @@ export class RaftLog implements ReplicatedLog {
     }
     if (taken !== undefined) this.#sending.splice(this.#sending.indexOf(taken), 1);
     if (arrived) {
-      this.#pauses.arrived(message.to);
+      this.#backoff.arrived(message.to);
       this.#snapshotEnded(message.to, true);
     } else if (!this.#closed) {
-      this.#pauses.failed(message.to, () => this.#snapshotEnded(message.to, false));
+      this.#backoff.failed(message.to, () => this.#snapshotEnded(message.to, false));
     }
   }
 
-  /** Raft sends nothing to the member before it is told this. */
+  /** Raft sends nothing to the member before this report. */
   #snapshotEnded(to: string, arrived: boolean): void {
     this.#raft.reportSnapshot(to, arrived);
-    this.#askForTurnEnd();
+    this.#scheduleReady();
   }
 
   /** Never rejects: a log that cannot be written ends the member. */
@@ -477,7 +477,7 @@ export class RaftLog implements ReplicatedLog {
         await this.#installing;
         this.#installing = undefined;
       }
-      // Nobody was told of this write, so it may be lost, as in a crash.
+      // This write was not acknowledged, so it may be lost, as in a crash.
       if (this.#closed) return;
       await this.#append(write);
       if (this.#closed) return;

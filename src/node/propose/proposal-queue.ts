@@ -158,7 +158,7 @@ export class ProposalQueue {
   }
 
   /** Takes the leader's responses to forwarded proposals. */
-  answered(outcomes: readonly ForwardOutcome[]): void {
+  forwarded(outcomes: readonly ForwardOutcome[]): void {
     for (const outcome of outcomes) this.#tracker.forwarded(outcome);
   }
 

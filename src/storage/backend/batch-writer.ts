@@ -38,7 +38,9 @@ const BACKLOG_BYTES_MAX = 2 * 1024 * 1024;
  */
 export const BATCH_BYTES_ENOUGH: number = 256 * 1024;
 export const BATCH_INTERVAL_MS = 100;
-/** The first change after a pause is written this soon: when it has been answered, and mostly before the next one. */
+/**
+ * The first change after a pause is written this soon: when it has been acknowledged, and mostly before the next one.
+ */
 export const BATCH_SOON_MS = 10;
 /** How often a full disk is tried again. */
 export const DISK_FULL_RETRY_MS = 2000;
@@ -60,7 +62,7 @@ export interface BatchWriterOptions
 interface Waiter {
   readonly isDone: () => boolean;
   /** Rejects while the disk is full, because that may last for hours. */
-  readonly isImpatient: boolean;
+  readonly failsIfFull: boolean;
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
 }
@@ -103,7 +105,7 @@ export class BatchWriter {
   /** When the last batch was closed. */
   #closedAt = Number.NEGATIVE_INFINITY;
   /** Runs until the open batch is due. */
-  #gathering: Timer | undefined;
+  #batchTimer: Timer | undefined;
   #isDue = false;
   #waiters: Waiter[] = [];
   /** The summary in the table. */
@@ -240,7 +242,7 @@ export class BatchWriter {
     const isIdle = (): boolean =>
       !this.#isWriting && this.#closed.length === 0 && !(this.#isDirty && this.#isCommitted);
     await Promise.allSettled([this.#until(isIdle, true)]);
-    this.#gathering?.cancel();
+    this.#batchTimer?.cancel();
     this.#retry?.cancel();
     await Promise.allSettled([this.#reopening]);
     this.#failure ??= new BackendFailedError('it is closed');
@@ -263,8 +265,8 @@ export class BatchWriter {
     const bytes = this.#bytes;
     const deletes = this.#deletes;
     this.#deletes = 0;
-    this.#gathering?.cancel();
-    this.#gathering = undefined;
+    this.#batchTimer?.cancel();
+    this.#batchTimer = undefined;
     this.#isDue = false;
     this.#closedAt = clock.now();
     failpoints?.hit('commitBeforePreCommitHook');
@@ -291,10 +293,10 @@ export class BatchWriter {
     if (batchIntervalMs === 0 || this.#isDue || this.#waiters.length > 0 || this.#bytes >= BATCH_BYTES_ENOUGH) {
       return false;
     }
-    if (this.#gathering !== undefined) return true;
+    if (this.#batchTimer !== undefined) return true;
     const delayMs = Math.max(BATCH_SOON_MS, this.#closedAt + batchIntervalMs - clock.now());
-    this.#gathering = clock.after(delayMs, () => {
-      this.#gathering = undefined;
+    this.#batchTimer = clock.after(delayMs, () => {
+      this.#batchTimer = undefined;
       this.#isDue = true;
       this.#writeNext();
     });
@@ -369,11 +371,11 @@ export class BatchWriter {
     this.#wake();
   }
 
-  #until(isDone: () => boolean, isImpatient = false): Promise<void> {
+  #until(isDone: () => boolean, failsIfFull = false): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (isDone()) return Promise.resolve();
-    if (isImpatient && this.#full !== undefined) return Promise.reject(this.#full);
-    const done = new Promise<void>((resolve, reject) => this.#waiters.push({ isDone, isImpatient, resolve, reject }));
+    if (failsIfFull && this.#full !== undefined) return Promise.reject(this.#full);
+    const done = new Promise<void>((resolve, reject) => this.#waiters.push({ isDone, failsIfFull, resolve, reject }));
     this.#writeNext();
     return done;
   }
@@ -384,7 +386,7 @@ export class BatchWriter {
     for (const waiter of waiters) {
       if (this.#failure !== undefined) waiter.reject(this.#failure);
       else if (waiter.isDone()) waiter.resolve();
-      else if (waiter.isImpatient && this.#full !== undefined) waiter.reject(this.#full);
+      else if (waiter.failsIfFull && this.#full !== undefined) waiter.reject(this.#full);
       else this.#waiters.push(waiter);
     }
   }

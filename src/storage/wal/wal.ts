@@ -69,7 +69,8 @@ export interface RecoveredWal {
   readonly hardState: HardState;
   readonly snapshotMark: SnapshotMark;
   /**
-   * Entries after the snapshot mark. Their data are views of whole files: code that keeps one keeps a segment in memory.
+   * Entries after the snapshot mark. Their data are views of whole files: code that keeps one keeps a segment in
+   * memory.
    */
   readonly entries: readonly Entry[];
   /** A torn write that was truncated. */
