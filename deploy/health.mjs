@@ -8,7 +8,7 @@
  *     node health.mjs --pid 4711               the member with this process id, if several run here
  *
  * Without an address it is the member that runs here: its own flags, variables and configuration file say where it listens, and which
- * certificate to show there. The member's certificate is not checked: who answers is on this machine.
+ * certificate to show there. The member's certificate is not checked: who responds is on this machine.
  *
  * For images and units, where no curl is: it needs nothing but Node and the program itself.
  */
@@ -19,8 +19,8 @@ import { request as secureRequest } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 
-const ANSWER_WITHIN_MS = 3000;
-const ASK_EVERY_MS = 250;
+const RESPONSE_WITHIN_MS = 3000;
+const POLL_MS = 250;
 const RUNTIME = /(?:^|\/)(?:node|deno|bun)[^/]*$/;
 
 const { values, positionals } = parseArgs({
@@ -72,7 +72,7 @@ async function target() {
   const isSecure = url.scheme === 'https' || url.scheme === 'unixs';
   const { cert, key } = tls.client.callFiles;
   const shown = isSecure && cert && key ? readCredential({ cert, key }) : {};
-  // Without TLS, the member answers only under the names of --host-whitelist.
+  // Without TLS, the member responds only under the names of --host-whitelist.
   const [name] = isSecure || httpHosts.includes('*') ? [] : httpHosts;
   const headers = name === undefined ? {} : { host: name.includes(':') ? `[${name}]` : name };
   if (url.scheme.startsWith('unix')) return { isSecure, socketPath: url.host, headers, ...shown };
@@ -84,18 +84,18 @@ async function target() {
 /** What is wrong, or undefined. */
 async function problem() {
   try {
-    const { isSecure, ...place } = await target();
-    const options = { ...place, path: '/readyz?verbose', agent: false, rejectUnauthorized: false };
+    const { isSecure, ...address } = await target();
+    const options = { ...address, path: '/readyz?verbose', agent: false, rejectUnauthorized: false };
     return await new Promise((resolve, reject) => {
-      const asked = (isSecure ? secureRequest : request)({ ...options, timeout: ANSWER_WITHIN_MS }, (response) => {
+      const probe = (isSecure ? secureRequest : request)({ ...options, timeout: RESPONSE_WITHIN_MS }, (response) => {
         let text = '';
-        response.setEncoding('utf8').on('data', (piece) => {
-          text += piece;
+        response.setEncoding('utf8').on('data', (chunk) => {
+          text += chunk;
         });
         response.on('end', () => resolve(response.statusCode === 200 ? undefined : `${response.statusCode}: ${text}`));
       });
-      asked.on('timeout', () => asked.destroy(new Error(`no answer in ${ANSWER_WITHIN_MS} ms`)));
-      asked.on('error', reject).end();
+      probe.on('timeout', () => probe.destroy(new Error(`no answer in ${RESPONSE_WITHIN_MS} ms`)));
+      probe.on('error', reject).end();
     });
   } catch (error) {
     return error.message;
@@ -105,7 +105,7 @@ async function problem() {
 const deadline = Date.now() + waitMs;
 let found = await problem();
 while (found !== undefined && Date.now() < deadline) {
-  await sleep(ASK_EVERY_MS);
+  await sleep(POLL_MS);
   found = await problem();
 }
 console.log(found?.trim() ?? 'ready');

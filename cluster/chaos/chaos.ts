@@ -5,7 +5,7 @@
  *     torment    clients work while the nemesis follows its schedule
  *     rest       all faults are undone, and there is a leader
  *     settle     clients stop, and every watcher receives the rest
- *     check      compares the clients' answers with each other and with the members
+ *     check      compares the clients' responses with each other and with the members
  */
 
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -28,12 +28,12 @@ export interface Output {
 }
 
 const READY_WITHIN_MS = 60_000;
-const ANSWER_WITHIN_MS = 30_000;
+const RESPONSE_WITHIN_MS = 30_000;
 const MEMORY_LOOK_EVERY_MS = 1_000;
 /** How a member ends at a failpoint whose term is `panic`. */
 const PANIC = /\(exit code 2\)/;
 
-/** Snapshots are taken often and few entries are kept before them, so that a member that was away needs a snapshot. */
+/** Snapshots are taken often and few entries are kept before them, so that a member that was down needs a snapshot. */
 const FLAGS = ['--snapshot-count=1000'];
 const REPAIR_FLAGS = ['--auto-rejoin', '--auto-promote-learners', '--auto-recover-space'];
 /**
@@ -106,7 +106,7 @@ export class Chaos {
   }
 
   async #tormentAll(cluster: LocalCluster, replicas: Replicas, signal: AbortSignal): Promise<Results> {
-    await using client = connect({ endpoints: cluster.endpoints, tls: cluster.tls, deadlineMs: ANSWER_WITHIN_MS });
+    await using client = connect({ endpoints: cluster.endpoints, tls: cluster.tls, deadlineMs: RESPONSE_WITHIN_MS });
     const { revision: first } = await client.get('\0');
     const members = cluster.members.map(({ name }, i) => ({ name, endpoint: cluster.endpoints[i] ?? '' }));
     const servers = [...members, ...replicas.addresses];
@@ -179,7 +179,7 @@ export class Chaos {
       longestStall: record.longestStall,
       tallies: record.tallies,
       watchers: followers.length,
-      eventsTold: sum(({ revisions }) => revisions.length),
+      eventsDelivered: sum(({ revisions }) => revisions.length),
       streamsLost: sum(({ reconnections }) => reconnections),
       compactionGaps: sum(({ gaps }) => gaps.length),
       peaks,

@@ -1,4 +1,4 @@
-/** The checks after a run. They compare the clients' answers with each other and with the members. */
+/** The checks after a run. They compare the clients' responses with each other and with the members. */
 
 import { messageOf } from '../../src/base/index.ts';
 import { type Client, connect } from '../../src/client/index.ts';
@@ -18,7 +18,7 @@ import type { LocalCluster } from '../local/index.ts';
 import { nameIn, PREFIX, textOf, type Workload } from '../workload/index.ts';
 
 const SETTLE_WITHIN_MS = 60_000;
-const ANSWER_WITHIN_MS = 30_000;
+const RESPONSE_WITHIN_MS = 30_000;
 
 /**
  * Waits until every watcher has received the rest, then checks everything that the workload recorded. The workload must
@@ -56,7 +56,7 @@ async function hashesOf(cluster: LocalCluster, revision: number): Promise<Readon
     await using client = connect({
       endpoints: [cluster.endpoints[i] ?? ''],
       tls: cluster.tls,
-      deadlineMs: ANSWER_WITHIN_MS,
+      deadlineMs: RESPONSE_WITHIN_MS,
     });
     const hash = await client.hashKv(revision).then((result) => result.hash, messageOf);
     hashes.set(name, hash);

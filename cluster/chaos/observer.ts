@@ -18,7 +18,7 @@ export class Observer {
   #leaders = 0;
   readonly #snapshots = new Map<string, number>();
   #snapshotsBefore = 0;
-  #told = '';
+  #logged = '';
   #looking: Promise<void> = Promise.resolve();
 
   constructor(cluster: LocalCluster, note: (text: string) => void) {
@@ -59,8 +59,8 @@ export class Observer {
 
   #see({ leader, term, members }: ClusterView): void {
     const text = leader === undefined ? 'nobody leads' : `${leader} leads in term ${term}`;
-    if (text !== this.#told) {
-      this.#told = text;
+    if (text !== this.#logged) {
+      this.#logged = text;
       if (leader !== undefined) this.#leaders++;
       this.#note(text);
     }

@@ -51,7 +51,7 @@ export const USAGE = `npm run chaos -- [flags]
   --report FILE     the report's file, in addition to standard output (chaos.md)
 `;
 
-/** Throws a TypeError that says what is wrong with the arguments. Undefined if help was asked for. */
+/** Throws a TypeError that says what is wrong with the arguments. Undefined if help was requested. */
 export function parseOptions(args: readonly string[]): ChaosOptions | undefined {
   const { values } = parseArgs({
     args: [...args],

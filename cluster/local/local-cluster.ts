@@ -181,7 +181,7 @@ export class LocalCluster {
   }
 
   /**
-   * Starts a stopped member with an empty disk and this cluster state. The others must reject it: see untilTurnedAway.
+   * Starts a stopped member with an empty disk and this cluster state. The others must reject it: see untilRejected.
    */
   async startEmptied(name: string, state: Joining['state']): Promise<void> {
     const member = this.member(name);
@@ -191,7 +191,7 @@ export class LocalCluster {
   }
 
   /** Resolves when a member has ended by itself. Rejects if it keeps running. */
-  async untilTurnedAway(name: string): Promise<void> {
+  async untilRejected(name: string): Promise<void> {
     const giveUpAt = Date.now() + TURNED_AWAY_WITHIN_MS;
     while (this.member(name).state !== 'down') {
       if (Date.now() > giveUpAt) throw new Error(`${name} goes on, though all that it had on disk is gone`);

@@ -14,7 +14,7 @@ import { replace } from './membership.ts';
 
 type Cluster = Pick<
   LocalCluster,
-  'members' | 'look' | 'kill' | 'start' | 'startEmptied' | 'untilTurnedAway' | 'add' | 'remove'
+  'members' | 'look' | 'kill' | 'start' | 'startEmptied' | 'untilRejected' | 'add' | 'remove'
 >;
 
 /** Time for writes that the stopped member misses. */
@@ -25,7 +25,7 @@ const WITHOUT_MAJORITY_MS = 3_000;
 /** Resolves to what happened, in words. Rejects if the emptied member keeps running, or cannot be replaced. */
 export async function loseDisk(cluster: Cluster, name: string, state: 'new' | 'existing'): Promise<string> {
   await emptyWhileOthersLag(cluster, name, () => cluster.startEmptied(name, state));
-  await cluster.untilTurnedAway(name);
+  await cluster.untilRejected(name);
   const replacement = await replace(cluster, name);
   return `its disk lost, is turned away (${state}), and replaced by ${replacement}`;
 }

@@ -23,7 +23,7 @@ export type Victims = Pick<
   | 'promote'
   | 'remove'
   | 'startEmptied'
-  | 'untilTurnedAway'
+  | 'untilRejected'
   | 'arm'
   | 'disarm'
 >;

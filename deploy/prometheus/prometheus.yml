@@ -1,4 +1,4 @@
-# What Prometheus asks, and which alerts it works out. Paths are relative to this file.
+# What Prometheus scrapes, and which alerts it evaluates. Paths are relative to this file.
 
 global:
   scrape_interval: 5s

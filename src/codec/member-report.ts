@@ -58,7 +58,7 @@ export interface BlockedRepair {
 export interface ReplicaReport {
   /** In its own words. */
   readonly introduction: string;
-  /** It has been told of everything up to here. */
+  /** It has been notified of everything up to here. */
   readonly revision: number;
 }
 

@@ -26,7 +26,7 @@ export interface PeerFrame {
   readonly quiet: boolean;
 }
 
-/** A piece of a snapshot. */
+/** A chunk of a snapshot. */
 export interface SnapshotChunk {
   readonly hello: PeerHello | undefined;
   readonly message: Message | undefined;
@@ -82,7 +82,7 @@ export interface EncodedMessages {
   readonly quiet?: boolean;
 }
 
-/** Room for a frame without its messages. */
+/** Capacity for a frame without its messages. */
 const FRAME_BYTES_EXPECTED = 32;
 
 /** `frame.messages` are encoded already. */

@@ -1,11 +1,11 @@
 /**
- * Questions between members and their answers: PeerRequest and PeerResponse of proto/peer.proto.
+ * Requests between members and their responses: PeerRequest and PeerResponse of proto/peer.proto.
  *
  *     renew 7, 8, 9            ->  7: 60 s   8: 0, gone   9: 10 s       to the leader: only it has the time of leases
  *     time of 7, with keys     ->  21 s of 60, a b                      to the leader
  *     report                   ->  revision 1742, 3 MB, 12 watchers     to any member
  *     hash at 1742             ->  being computed; later: 77c0de01      to any member
- *     any of them              ->  rejected: not the leader, or an older version that does not know the question
+ *     any of them              ->  rejected: not the leader, or an older version that does not know the request
  */
 
 import { type Bytes, bytesOf, type Key, keyOf } from '../base/index.ts';
@@ -37,26 +37,26 @@ export interface LeaseTime {
 }
 
 export type PeerResponse =
-  /** TTLs in the order of the question, 0 for a lease that does not exist. */
+  /** TTLs in the order of the request, 0 for a lease that does not exist. */
   | { readonly kind: 'renewedLeases'; readonly ttls: readonly number[] }
   | { readonly kind: 'leaseTime'; readonly time: LeaseTime }
   | { readonly kind: 'report'; readonly report: MemberReport }
   /** Undefined if the store cannot be hashed at the revision. */
   | { readonly kind: 'hash'; readonly hash: StoreHash | 'hashing' | undefined }
-  /** The member is not the leader, is not ready as the leader, or does not know the question. */
-  | { readonly kind: 'refused' };
+  /** The member is not the leader, is not ready as the leader, or does not know the request. */
+  | { readonly kind: 'rejected' };
 
-const REFUSED: PeerResponse = { kind: 'refused' };
+const REJECTED: PeerResponse = { kind: 'rejected' };
 
-/** A question with its sender and its receiver. */
+/** A request with its sender and its receiver. */
 export interface AddressedRequest {
   readonly hello: PeerHello | undefined;
-  readonly question: Bytes;
+  readonly body: Bytes;
 }
 
-export function encodeAddressedRequest({ hello, question }: AddressedRequest): Bytes {
+export function encodeAddressedRequest({ hello, body }: AddressedRequest): Bytes {
   const writer = new ProtoWriter();
-  writer.bytesField(2, question);
+  writer.bytesField(2, body);
   if (hello !== undefined) writeHello(writer, hello);
   return joined(writer.finish());
 }
@@ -64,53 +64,53 @@ export function encodeAddressedRequest({ hello, question }: AddressedRequest): B
 /** Throws ProtocolError, like all decoders here. */
 export function decodeAddressedRequest(bytes: Bytes): AddressedRequest {
   let hello: PeerHello | undefined;
-  let question = bytes.subarray(0, 0);
+  let body = bytes.subarray(0, 0);
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
     if (reader.field === 1) hello = readHello(reader.bytes());
-    else if (reader.field === 2) question = reader.bytes();
+    else if (reader.field === 2) body = reader.bytes();
     else reader.skip();
   }
-  return { hello, question };
+  return { hello, body };
 }
 
-export function encodePeerRequest(question: PeerRequest): Bytes {
+export function encodePeerRequest(request: PeerRequest): Bytes {
   const writer = new ProtoWriter();
   const end = writer.length;
-  if (question.kind === 'renewLeases') {
-    // Each id is a message of its own. A plain id of 0 would be left out, and the answer must be in the order of the
-    // question.
-    for (const id of question.ids.toReversed()) {
+  if (request.kind === 'renewLeases') {
+    // Each id is a message of its own. A plain id of 0 would be left out, and the response must be in the order of the
+    // request.
+    for (const id of request.ids.toReversed()) {
       const idEnd = writer.length;
       writer.bigintField(1, id);
       writer.messageField(1, idEnd);
     }
     writer.messageField(1, end);
-  } else if (question.kind === 'leaseTime') {
-    writer.boolField(2, question.withKeys);
-    writer.bigintField(1, question.id);
+  } else if (request.kind === 'leaseTime') {
+    writer.boolField(2, request.withKeys);
+    writer.bigintField(1, request.id);
     writer.messageField(2, end);
-  } else if (question.kind === 'hash') {
-    writer.numberField(1, question.revision);
+  } else if (request.kind === 'hash') {
+    writer.numberField(1, request.revision);
     writer.messageField(4, end);
   } else writer.messageField(3, end);
   return joined(writer.finish());
 }
 
-/** Undefined for a question of a newer version. */
+/** Undefined for a request of a newer version. */
 export function decodePeerRequest(bytes: Bytes): PeerRequest | undefined {
-  let question: PeerRequest | undefined;
+  let request: PeerRequest | undefined;
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
-    if (reader.field === 1) question = readRenewal(reader.bytes());
-    else if (reader.field === 2) question = readLeaseTimeRequest(reader.bytes());
+    if (reader.field === 1) request = readRenewal(reader.bytes());
+    else if (reader.field === 2) request = readLeaseTimeRequest(reader.bytes());
     else if (reader.field === 3) {
       reader.skip();
-      question = { kind: 'report' };
-    } else if (reader.field === 4) question = readHashRequest(reader.bytes());
+      request = { kind: 'report' };
+    } else if (reader.field === 4) request = readHashRequest(reader.bytes());
     else reader.skip();
   }
-  return question;
+  return request;
 }
 
 function readRenewal(bytes: Bytes): PeerRequest {
@@ -155,39 +155,39 @@ function readHashRequest(bytes: Bytes): PeerRequest {
   return { kind: 'hash', revision };
 }
 
-export function encodePeerResponse(answer: PeerResponse): Bytes {
+export function encodePeerResponse(response: PeerResponse): Bytes {
   const writer = new ProtoWriter();
   const end = writer.length;
-  if (answer.kind === 'renewedLeases') {
+  if (response.kind === 'renewedLeases') {
     // The TTL plus one, because a zero would be left out.
-    for (const ttl of answer.ttls.toReversed()) writer.numberField(1, ttl + 1);
+    for (const ttl of response.ttls.toReversed()) writer.numberField(1, ttl + 1);
     writer.messageField(1, end);
-  } else if (answer.kind === 'leaseTime') {
-    const { ttl, grantedTtl, keys } = answer.time;
+  } else if (response.kind === 'leaseTime') {
+    const { ttl, grantedTtl, keys } = response.time;
     for (const key of keys.toReversed()) writer.bytesField(3, bytesOf(key));
     writer.numberField(2, grantedTtl);
     writer.numberField(1, ttl);
     writer.messageField(2, end);
-  } else if (answer.kind === 'report') {
-    writer.bytesField(3, encodeMemberReport(answer.report));
-  } else if (answer.kind === 'hash') {
-    writeHash(writer, answer.hash);
+  } else if (response.kind === 'report') {
+    writer.bytesField(3, encodeMemberReport(response.report));
+  } else if (response.kind === 'hash') {
+    writeHash(writer, response.hash);
     writer.messageField(4, end);
   }
   return joined(writer.finish());
 }
 
 export function decodePeerResponse(bytes: Bytes): PeerResponse {
-  let answer: PeerResponse = REFUSED;
+  let response: PeerResponse = REJECTED;
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
-    if (reader.field === 1) answer = { kind: 'renewedLeases', ttls: readTtls(reader.bytes()) };
-    else if (reader.field === 2) answer = { kind: 'leaseTime', time: readTime(reader.bytes()) };
-    else if (reader.field === 3) answer = { kind: 'report', report: decodeMemberReport(reader.bytes()) };
-    else if (reader.field === 4) answer = { kind: 'hash', hash: readHash(reader.bytes()) };
+    if (reader.field === 1) response = { kind: 'renewedLeases', ttls: readTtls(reader.bytes()) };
+    else if (reader.field === 2) response = { kind: 'leaseTime', time: readTime(reader.bytes()) };
+    else if (reader.field === 3) response = { kind: 'report', report: decodeMemberReport(reader.bytes()) };
+    else if (reader.field === 4) response = { kind: 'hash', hash: readHash(reader.bytes()) };
     else reader.skip();
   }
-  return answer;
+  return response;
 }
 
 const HASHING = 1;

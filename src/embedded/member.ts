@@ -27,7 +27,7 @@ export class EmbeddedMember {
     const isServing = new Promise<void>((resolve) => {
       serving = resolve;
     });
-    const host = { logger, env: {}, ending: this.#ending, booted, serving, transfersLeadership, goesOn: true };
+    const host = { logger, env: {}, ending: this.#ending, booted, serving, transfersLeadership, outlivesServer: true };
     this.ended = runHolding(config, host).then(
       () => undefined,
       (error: unknown) => (error instanceof Error ? error : new Error(String(error))),

@@ -24,9 +24,9 @@ import { RaftLog } from './log/raft-log.ts';
 import { newestConfiguration, storedLog } from './log/stored-log.ts';
 import { StoreComparison } from './maintenance/store-comparison.ts';
 import { Exclusions, MemberRemovedError } from './membership/exclusion.ts';
-import { aloneFrom } from './membership/force-new-cluster.ts';
+import { forceNewCluster } from './membership/force-new-cluster.ts';
 import { MemberReports } from './membership/member-reports.ts';
-import { type PeerEndpoint, type PeerHandlers, peerEnd } from './membership/peer-endpoint.ts';
+import { type PeerEndpoint, type PeerHandlers, peerEndpoint } from './membership/peer-endpoint.ts';
 import { handlePeerRequest } from './membership/peer-requests.ts';
 import { Node, type StopOptions } from './node.ts';
 import type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
@@ -44,7 +44,7 @@ export interface PeerNetwork {
 export interface DiskFailure {
   /** The store cannot be written, until the next start. */
   storeFailed(error: Error): void;
-  /** The disk of the log or of the store is full, or has room again. */
+  /** The disk of the log or of the store is full, or has free space again. */
   spaceChanged(of: StoredPart, isShort: boolean): void;
 }
 
@@ -55,8 +55,8 @@ export interface BootOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly observer: NodeObserver;
-  /** Opens the log and the store, which report to `hears`. */
-  readonly open: (hears: DiskFailure) => Promise<DataDirectory>;
+  /** Opens the log and the store, which report to `listener`. */
+  readonly open: (listener: DiskFailure) => Promise<DataDirectory>;
   readonly firstProposalId: number;
   /** The first members of a new cluster, the same on each of them. Empty if this member joins a running cluster. */
   readonly firstMembers: readonly ClusterMember[];
@@ -69,7 +69,7 @@ export interface BootOptions {
   readonly catchUpBytesMax?: number;
   /** Shortens the wait for the first election (--initial-election-tick-advance). */
   readonly fastForward: boolean;
-  /** Removes the lost other members and goes on alone (--force-new-cluster). */
+  /** Removes the lost other members and continues alone (--force-new-cluster). */
   readonly forceNewCluster?: boolean;
   readonly prng: Prng;
   readonly fatal: (error: Error) => void;
@@ -86,19 +86,19 @@ export interface BootedNode {
    * leader.
    */
   readonly ready: Promise<void>;
-  /** Ends everything under way, then closes the log and the store. */
+  /** Ends everything in flight, then closes the log and the store. */
   stop(how?: StopOptions): Promise<void>;
 }
 
-/** Proposals and reads wait for a leader this much shorter than for an answer, so they fail with a definite error. */
+/** Proposals and reads wait for a leader this much shorter than for a response, so they fail with a definite error. */
 const LEADERLESS_SPARE_MS = 1000;
 
 /** Rejects with an error that says what is wrong, where, and what to do. Leaves nothing open then. */
 export async function boot(options: BootOptions): Promise<BootedNode> {
   const { clock, logger } = options;
   let node: Node | undefined;
-  const trouble = new LastDiskFailure();
-  const directory = await options.open(trouble);
+  const diskFailures = new BufferedDiskFailure();
+  const directory = await options.open(diskFailures);
   const { backend, wal, metadata, cut } = directory;
   if (cut !== undefined) {
     logger.warn('cut a torn write off the end of the write-ahead log; it had never been acknowledged', { ...cut });
@@ -115,7 +115,7 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
     // Before any peer can connect.
     exclusions.logged(found.entries);
     const end = { ...options, metadata, wal, state, exclusions, node: () => node, handlers: () => handlers };
-    network = await options.network(peerEnd({ ...end, transport: () => network?.transport }));
+    network = await options.network(peerEndpoint({ ...end, transport: () => network?.transport }));
     const { transport } = network;
     const running = new Node({
       ...options,
@@ -132,7 +132,7 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
     running.logged(found.entries);
     running.start();
     node = running;
-    trouble.tell(node);
+    diskFailures.attach(node);
     savedIndex.check((error) => running.storeFailed(error));
     const { reports, ...tasks } = startTasks({ node, state, transport, exclusions }, options);
     handlers = tasks.handlers;
@@ -143,7 +143,7 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
     return { node, wal, reports, ready: running.publish(), stop };
   } catch (error) {
     await network?.close();
-    // The first error tells more than one of the closing.
+    // The first error says more than one from closing.
     await Promise.allSettled([wal.close(), directory.indexFile.close()]);
     await backend.close();
     throw error;
@@ -170,7 +170,7 @@ function startTasks(
   return {
     reports,
     handlers: {
-      answer: (request) => handlePeerRequest({ ...parts, comparison }, request),
+      respond: (request) => handlePeerRequest({ ...parts, comparison }, request),
       rejoin: (request) => handleRejoin(request, { ...parts, isEnabled: settings.repair.rejoin }),
     },
     stop: () => {
@@ -238,34 +238,34 @@ async function restored(
   if (!isMember && membership.wasRemoved(metadata.nodeId)) throw new MemberRemovedError(metadata.nodeId);
   checkIdentity(membership, metadata.nodeId, options.identity.name);
   if (options.forceNewCluster === true) {
-    found = await aloneFrom(found, { id: metadata.nodeId, membership, applied: backend.applied.index }, wal);
+    found = await forceNewCluster(found, { id: metadata.nodeId, membership, applied: backend.applied.index }, wal);
     logger.warn('going on alone: all others are removed from the cluster', { 'member-id': metadata.nodeId });
   }
   return { state, found };
 }
 
 /** Keeps the reports of the disks until there is a node to receive them. */
-class LastDiskFailure implements DiskFailure {
-  #hears: DiskFailure | undefined;
-  readonly #kept: ((hears: DiskFailure) => void)[] = [];
+class BufferedDiskFailure implements DiskFailure {
+  #listener: DiskFailure | undefined;
+  readonly #buffered: ((listener: DiskFailure) => void)[] = [];
 
   storeFailed(error: Error): void {
-    this.#say((hears) => hears.storeFailed(error));
+    this.#deliver((listener) => listener.storeFailed(error));
   }
 
   spaceChanged(of: StoredPart, isShort: boolean): void {
-    this.#say((hears) => hears.spaceChanged(of, isShort));
+    this.#deliver((listener) => listener.spaceChanged(of, isShort));
   }
 
   /** Passes on what was kept, and later reports at once. */
-  tell(hears: DiskFailure): void {
-    this.#hears = hears;
-    for (const say of this.#kept.splice(0)) say(hears);
+  attach(listener: DiskFailure): void {
+    this.#listener = listener;
+    for (const deliver of this.#buffered.splice(0)) deliver(listener);
   }
 
-  #say(say: (hears: DiskFailure) => void): void {
-    if (this.#hears === undefined) this.#kept.push(say);
-    else say(this.#hears);
+  #deliver(deliver: (listener: DiskFailure) => void): void {
+    if (this.#listener === undefined) this.#buffered.push(deliver);
+    else deliver(this.#listener);
   }
 }
 

@@ -78,14 +78,14 @@ export interface NodeParts {
   readonly transport: PeerTransport;
   readonly exclusions: Pick<LogOwner, 'logged'>;
   readonly savedIndex: SavedIndex;
-  /** Creates the log, which calls `owner` in later turns only. */
+  /** Creates the log, which calls `owner` in later event-loop iterations only. */
   readonly log: (owner: LogOwner) => RaftLog;
   /** Peers that were configured, until the log names the members. */
   readonly peers: readonly PeerAddress[];
   readonly firstProposalId: number;
   readonly electionTicks: number;
   readonly tickMs: number;
-  /** Called when the member cannot go on and the process must end. */
+  /** Called when the member cannot continue and the process must end. */
   readonly fatal: (error: Error) => void;
   readonly failpoints?: Failpoints | undefined;
 }

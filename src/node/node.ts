@@ -41,7 +41,7 @@ import { ClusterEventLog } from './membership/cluster-event-log.ts';
 import { DataLostError, MemberRemovedError } from './membership/exclusion.ts';
 import { KnownPeers } from './membership/known-peers.ts';
 import { MembershipChanges } from './membership/membership-changes.ts';
-import { introduce } from './membership/publish.ts';
+import { publishAttributes } from './membership/publish.ts';
 import type { NodeParts } from './node-parts.ts';
 import { mayAddData } from './propose/proposal-cost.ts';
 import { Proposer } from './propose/proposer.ts';
@@ -55,7 +55,7 @@ import { RepairJournal } from './repair/repair-journal.ts';
 /** Slow applies that are logged. */
 const SLOW_APPLIES_PER_SECOND_MAX = 10;
 
-/** How long a read waits for an index while a disk is full. That may last for hours, and another member can answer. */
+/** How long a read waits for an index while a disk is full. That may last for hours, and another member can respond. */
 const FULL_READ_MS = 500;
 
 export interface StopOptions {
@@ -89,7 +89,7 @@ export class Node implements Member, LogOwner {
   readonly repairs: RepairJournal;
   readonly #space: DiskSpace;
   readonly #fullLeader: DiskFullTransfer;
-  readonly #news: ClusterEventLog;
+  readonly #eventLog: ClusterEventLog;
   /** Set by --auto-recover-space. Returns what a write that adds data must wait for, if anything. */
   backpressure: (() => Promise<void> | undefined) | undefined;
   #leader: string | undefined;
@@ -105,7 +105,7 @@ export class Node implements Member, LogOwner {
     const { clock, logger, observer, settings, state } = parts;
     this.log = parts.log(this);
     this.#space = new DiskSpace(logger, parts.directory.paths);
-    this.#news = new ClusterEventLog(logger, parts.identity, state.machine);
+    this.#eventLog = new ClusterEventLog(logger, parts.identity, state.machine);
     this.#slowApplies = new RateLimitedLog(clock, logger, SLOW_APPLIES_PER_SECOND_MAX);
     this.authTracker = new AuthTracker(clock, settings.authTokenTtlMs, () => this.auth);
     this.repairs = new RepairJournal(clock, logger);
@@ -169,7 +169,7 @@ export class Node implements Member, LogOwner {
     this.#autoCompaction?.start();
   }
 
-  /** Ends everything under way. The caller ends the streams before, and closes the log and the backend after this. */
+  /** Ends everything in flight. The caller ends the streams before, and closes the log and the backend after this. */
   async stop({ handsOver = true }: StopOptions = {}): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
@@ -234,9 +234,10 @@ export class Node implements Member, LogOwner {
   }
 
   /**
-   * The log's or the store's disk is full, or has room again. While it is full, writes are rejected, definitely, and
-   * reads go on. A leader hands over leadership, because other members may have room. A checkpoint may give the log a
-   * file to use again. Without it the member would wait for one for ever, because checkpoints come with writes.
+   * The log's or the store's disk is full, or has free space again. While it is full, writes are rejected, definitely,
+   * and reads continue. A leader transfers leadership, because other members may have free space. A checkpoint may give
+   * the log a file to use again. Without it the member would wait for one for ever, because checkpoints come with
+   * writes.
    */
   spaceChanged(of: StoredPart, isShort: boolean): void {
     this.#space.changed(of, isShort);
@@ -248,8 +249,8 @@ export class Node implements Member, LogOwner {
   }
 
   /**
-   * The store cannot be written until the next start: writes are rejected, and reads go on. Entries that are not stored
-   * are applied again at that start. A member that does not serve yet stops, because it would never begin to.
+   * The store cannot be written until the next start: writes are rejected, and reads continue. Entries that are not
+   * stored are applied again at that start. A member that does not serve yet stops, because it would never begin to.
    */
   storeFailed(error: Error): void {
     if (error instanceof BackendCorruptError) return this.failed(error);
@@ -342,7 +343,7 @@ export class Node implements Member, LogOwner {
 
   /** Resolves when the member has caught up with a leader, and the cluster has its name. */
   async publish(): Promise<void> {
-    await introduce({
+    await publishAttributes({
       ...this.#parts,
       membership: () => this.#parts.state.machine.membership,
       proposer: this.#proposer,
@@ -417,7 +418,7 @@ export class Node implements Member, LogOwner {
   #observe(request: MachineRequest, seconds: number, ok: boolean): void {
     const { observer, settings } = this.#parts;
     if (MEMBERSHIP_KINDS.has(request.kind)) this.#membershipChanged();
-    if (request.kind === 'alarm') this.#news.tell(this.#parts.state.machine);
+    if (request.kind === 'alarm') this.#eventLog.logChanges(this.#parts.state.machine);
     this.leaseKeeper.applied(request, ok);
     if (ok) this.authTracker.applied(request, this.#applier.index);
     observer.applied(request, seconds, ok);
@@ -564,7 +565,7 @@ export class Node implements Member, LogOwner {
 
   #membershipChanged(): void {
     this.peers.changed(this.#applier.index);
-    this.#news.tell(this.#parts.state.machine);
+    this.#eventLog.logChanges(this.#parts.state.machine);
     const { membership } = this.#parts.state.machine;
     this.#isLearner = membership.get(this.memberId)?.isLearner ?? false;
     // A later entry may take the removal back (force-new-cluster.ts).

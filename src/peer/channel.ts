@@ -11,7 +11,7 @@ import { type AllowedNames, type Credentials, nameProblem } from '../tls/index.t
 import { ClientConnection, type ClientConnectionOptions } from '../wire/index.ts';
 import { RESPONSE_BYTES_MAX } from './limits.ts';
 
-/** A connection that is silent for this long is probed; the answer may take as long again. */
+/** A connection that is silent for this long is probed; the response may take as long again. */
 const KEEPALIVE_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5000;
 
@@ -36,10 +36,10 @@ export type OpenChannel = (url: string, events?: ChannelEvents) => ClientConnect
 export function channelOpener(clock: Clock, tls?: PeerTls, responseBytesMax: number = RESPONSE_BYTES_MAX): OpenChannel {
   return (text, events = {}) => {
     const url = new URL(text);
-    const place = placeOf(text, url);
+    const address = addressOf(text, url);
     const isTls = url.protocol === 'https:' || url.protocol === 'unixs:';
     return new ClientConnection({
-      socket: isTls ? secured(place, tls) : connect({ ...place, noDelay: true }),
+      socket: isTls ? secured(address, tls) : connect({ ...address, noDelay: true }),
       scheme: isTls ? 'https' : 'http',
       authority: url.host,
       clock,
@@ -51,21 +51,21 @@ export function channelOpener(clock: Clock, tls?: PeerTls, responseBytesMax: num
   };
 }
 
-type Place = { readonly path: string } | { readonly host: string; readonly port: number };
+type Address = { readonly path: string } | { readonly host: string; readonly port: number };
 
 /** A Unix socket's path begins where a URL has its host. It is taken as written, as the listening side does. */
-function placeOf(text: string, { hostname, port, protocol }: URL): Place {
+function addressOf(text: string, { hostname, port, protocol }: URL): Address {
   if (protocol.startsWith('unix')) return { path: text.replace(/^unixs?:(?:\/\/)?/i, '') };
   const usual = protocol === 'https:' ? 443 : 80;
   return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? usual : Number(port) };
 }
 
-function secured(place: Place, tls: PeerTls | undefined): Socket {
+function secured(address: Address, tls: PeerTls | undefined): Socket {
   if (tls === undefined) throw new TypeError('there are no credentials for TLS');
   const socket = connectTls({
-    ...place,
+    ...address,
     // TLS has no server name for an IP address.
-    servername: 'path' in place || isIP(place.host) !== 0 ? '' : place.host,
+    servername: 'path' in address || isIP(address.host) !== 0 ? '' : address.host,
     ALPNProtocols: ['h2'],
     // Every new connection uses the certificates as they are on disk then.
     secureContext: tls.credentials.current.context,

@@ -8,10 +8,10 @@ import { decodePeerMembers, encodeMembersRequest, type PeerMembers, type RejoinR
 import type { ClientConnection } from '../wire/index.ts';
 import type { OpenChannel } from './channel.ts';
 import { MEMBERS_METHOD } from './hello.ts';
-import { ASK_MS_MAX } from './limits.ts';
+import { MEMBERS_MS_MAX } from './limits.ts';
 
 /**
- * Asks the members at these peer URLs one after the other and resolves to the first answer. Rejects if none answers,
+ * Asks the members at these peer URLs one after the other and resolves to the first response. Rejects if none responds,
  * with what each one said.
  */
 export async function fetchMembers(
@@ -22,7 +22,7 @@ export async function fetchMembers(
   const problems: string[] = [];
   for (const url of urls) {
     try {
-      return decodePeerMembers(await ask(openChannel(url), rejoin));
+      return decodePeerMembers(await requestMembers(openChannel(url), rejoin));
     } catch (error) {
       problems.push(`${url}: ${messageOf(error)}`);
     }
@@ -31,20 +31,22 @@ export async function fetchMembers(
 }
 
 /**
- * Asks the members at these peer URLs at the same time and resolves to all answers. Takes ASK_MS_MAX if one of them is
- * silent.
+ * Asks the members at these peer URLs at the same time and resolves to all responses. Takes MEMBERS_MS_MAX if one of
+ * them is silent.
  */
 export async function fetchMembersFromAny(
   urls: readonly string[],
   openChannel: OpenChannel,
 ): Promise<readonly PeerMembers[]> {
-  const answers = await Promise.allSettled(urls.map(async (url) => decodePeerMembers(await ask(openChannel(url)))));
-  return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+  const responses = await Promise.allSettled(
+    urls.map(async (url) => decodePeerMembers(await requestMembers(openChannel(url)))),
+  );
+  return responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : []));
 }
 
-async function ask(channel: ClientConnection, rejoin?: RejoinRequest): Promise<Bytes> {
+async function requestMembers(channel: ClientConnection, rejoin?: RejoinRequest): Promise<Bytes> {
   try {
-    return await channel.ask(MEMBERS_METHOD, encodeMembersRequest(rejoin), ASK_MS_MAX);
+    return await channel.ask(MEMBERS_METHOD, encodeMembersRequest(rejoin), MEMBERS_MS_MAX);
   } finally {
     channel.close();
   }

@@ -1,6 +1,6 @@
 /**
  * The transport over the network. Each peer has a long-lived stream of frames (PeerLink), a stream for each snapshot
- * (SnapshotUpload), and a connection for questions (RequestChannel). Messages from peers arrive at the server of the
+ * (SnapshotUpload), and a connection for requests (RequestChannel). Messages from peers arrive at the server of the
  * peer port (peer-service.ts).
  *
  *     send(messages) -> one frame to each peer, written to its socket before send returns
@@ -22,7 +22,7 @@ export interface GrpcPeersOptions {
   readonly clusterId: bigint;
   /** This member. */
   readonly memberId: MemberId;
-  /** This member's peer URLs. Peers are told them. */
+  /** This member's peer URLs. They are sent in each hello. */
   readonly urls?: readonly string[];
   readonly clock: Clock;
   readonly prng: Prng;
@@ -48,7 +48,7 @@ export class GrpcPeers implements PeerTransport {
   readonly #identity: Identity;
   readonly #logger: Logger;
   readonly #links = new Map<MemberId, PeerLink>();
-  readonly #lines = new Map<MemberId, RequestChannel>();
+  readonly #requestChannels = new Map<MemberId, RequestChannel>();
   readonly #uploads = new Set<SnapshotUpload>();
   /** Links that are being closed. */
   readonly #leaving = new Set<Promise<void>>();
@@ -79,13 +79,14 @@ export class GrpcPeers implements PeerTransport {
   send(messages: readonly Message[]): void {
     if (this.#closed) return;
     for (const message of messages) this.#push(message);
-    // At once: the caller has already gathered what came in during the turn, and goes on with work of its own.
+    // At once: the caller has already batched what came in during the event-loop iteration, and continues with work of
+    // its own.
     for (const link of this.#links.values()) link.flush();
   }
 
   /** The peer has connected to this member, so it is up: connects to it without waiting. */
-  heardFrom({ id }: PeerAddress): void {
-    this.#links.get(id)?.hasten();
+  peerConnected({ id }: PeerAddress): void {
+    this.#links.get(id)?.reconnectNow();
   }
 
   isConnected(peer: MemberId): boolean {
@@ -100,12 +101,12 @@ export class GrpcPeers implements PeerTransport {
     }
   }
 
-  async ask(to: MemberId, question: Bytes): Promise<Bytes> {
+  async request(to: MemberId, body: Bytes): Promise<Bytes> {
     const url = this.#links.get(to)?.url;
     if (this.#closed || url === undefined) throw new Error(`no peer ${to} to ask`);
-    let line = this.#lines.get(to);
-    if (line === undefined) this.#lines.set(to, (line = new RequestChannel(this.#options.openChannel)));
-    return await line.ask(url, encodeAddressedRequest({ hello: helloTo(to, this.#identity), question }));
+    let channel = this.#requestChannels.get(to);
+    if (channel === undefined) this.#requestChannels.set(to, (channel = new RequestChannel(this.#options.openChannel)));
+    return await channel.request(url, encodeAddressedRequest({ hello: helloTo(to, this.#identity), body }));
   }
 
   async close(): Promise<void> {
@@ -135,8 +136,8 @@ export class GrpcPeers implements PeerTransport {
 
   #remove(id: MemberId, link: PeerLink): void {
     this.#links.delete(id);
-    this.#lines.get(id)?.close();
-    this.#lines.delete(id);
+    this.#requestChannels.get(id)?.close();
+    this.#requestChannels.delete(id);
     const left = link.close().finally(() => this.#leaving.delete(left));
     this.#leaving.add(left);
   }

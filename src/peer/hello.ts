@@ -2,7 +2,7 @@
  * The first message on each stream names the cluster, the sender, the receiver and the version of the protocol. It
  * reveals members that must not talk to each other:
  *
- *     member 1 of cluster a, started anew with another --initial-cluster, becomes member 7 of cluster b:
+ *     member 1 of cluster a, started again with another --initial-cluster, becomes member 7 of cluster b:
  *     hello { cluster a, from 2, to 1, protocol 1 }   ->   FailedPrecondition: this is member 7 of cluster b, ...
  *
  * Without it, a misconfigured member could vote in a foreign cluster.
@@ -19,7 +19,7 @@ export const MESSAGES_METHOD = '/watchraftpb.Peer/Messages';
 export const SNAPSHOT_METHOD = '/watchraftpb.Peer/Snapshot';
 export const STATE_METHOD = '/watchraftpb.Peer/State';
 export const MEMBERS_METHOD = '/watchraftpb.Peer/Members';
-export const ASK_METHOD = '/watchraftpb.Peer/Ask';
+export const REQUEST_METHOD = '/watchraftpb.Peer/Ask';
 
 /** Who this member is. */
 export interface Identity {

@@ -1,5 +1,5 @@
 /**
- * A stream of frames from another member: hello, then messages. A frame that asks for an acknowledgement gets it when
+ * A stream of frames from another member: hello, then messages. A frame that requests an acknowledgement gets it when
  * its messages are handed over.
  */
 

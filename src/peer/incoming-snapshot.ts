@@ -1,5 +1,5 @@
 /**
- * A snapshot from another member: hello and message, then chunks for the receiver, then the answer when the receiver
+ * A snapshot from another member: hello and message, then chunks for the receiver, then the response when the receiver
  * has all of them.
  */
 

@@ -1,4 +1,4 @@
-/** Interrupts work that is done in steps: the caller that waits for a step is told at once. */
+/** Interrupts work that is done in steps: the caller that waits for a step is notified at once. */
 
 export class Interruption {
   #error: Error | undefined;

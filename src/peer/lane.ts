@@ -41,7 +41,7 @@ export class Lane {
     return this.#waitingCost;
   }
 
-  /** Returns false if there is no room; the message is then dropped. An empty lane accepts a message of any size. */
+  /** Returns false if there is no space; the message is then dropped. An empty lane accepts a message of any size. */
   push(message: Bytes): boolean {
     const cost = costOf(message);
     if (this.#waiting.length > 0 && this.#waitingCost + cost > this.#limits.queueBytesMax) return false;

@@ -3,14 +3,14 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** Messages are gathered in frames of this size. A larger message has a frame of its own. */
+/** Messages are batched in frames of this size. A larger message has a frame of its own. */
 export const FRAME_BYTES_MAX: number = 256 * KiB;
 
 /** The largest message. The server of the peer port must accept PEER_REQUEST_BYTES_MAX. */
 export const PEER_MESSAGE_BYTES_MAX: number = 64 * MiB;
 export const PEER_REQUEST_BYTES_MAX: number = PEER_MESSAGE_BYTES_MAX + MiB;
 
-/** The largest answer of a peer: a chunk of its state, or the list of members. */
+/** The largest response of a peer: a chunk of its state, or the list of members. */
 export const RESPONSE_BYTES_MAX: number = 4 * MiB;
 
 /** Messages that may wait for a peer. More are dropped. */
@@ -25,11 +25,11 @@ export const URGENT_UNACKED_BYTES_MAX: number = MiB;
 export const BULK_UNACKED_BYTES_MAX: number = 2 * MiB;
 
 /**
- * A frame asks for an acknowledgement after this share of a lane's credit, or this time after the last such frame
+ * A frame requests an acknowledgement after this share of a lane's credit, or this time after the last such frame
  * (unacked-frames.ts).
  */
-export const ASK_SHARE = 0.25;
-export const ASK_MS = 500;
+export const ACK_REQUEST_SHARE = 0.25;
+export const ACK_REQUEST_MS = 500;
 
 /** An idle link sends an empty frame this often. It measures the round trip and shows that the peer is there. */
 export const PROBE_MS = 2000;
@@ -64,9 +64,9 @@ export const SNAPSHOT_INSTALL_MS_MAX = 120_000;
 export const SNAPSHOT_BUFFERED_BYTES_MAX: number = MiB;
 
 /** How long another member may take to list the members. */
-export const ASK_MS_MAX = 3000;
+export const MEMBERS_MS_MAX = 3000;
 
-/** How long a peer may take to answer a question, and how many questions to a peer may wait. More fail. */
+/** How long a peer may take to respond to a request, and how many requests to a peer may wait. More fail. */
 export const RESPONSE_MS_MAX = 2000;
 export const REQUESTS_IN_FLIGHT_MAX = 256;
 

@@ -16,7 +16,7 @@ export interface MessageStreamEvents {
 export interface StreamProblem {
   readonly text: string;
   /** The peer has rejected the stream. */
-  readonly refused: boolean;
+  readonly rejected: boolean;
   /** The connection was closed, or could not be opened. */
   readonly isDown?: boolean;
   /** Set if the peer excludes this member for good. */
@@ -40,7 +40,7 @@ export class MessageStream {
       ended: ({ code, message }) =>
         this.#end({
           text: code === Status.ok ? 'the peer has ended the stream' : message,
-          refused: code === Status.failedPrecondition,
+          rejected: code === Status.failedPrecondition,
           isDown: code === Status.unavailable,
           exclusion: exclusionOf(code),
         }),
@@ -70,7 +70,7 @@ export class MessageStream {
     try {
       number = decodePeerAck(bytes);
     } catch (error) {
-      this.#end({ text: `an acknowledgement that is none: ${String(error)}`, refused: false });
+      this.#end({ text: `an acknowledgement that is none: ${String(error)}`, rejected: false });
       return;
     }
     this.#events.acknowledged(number);

@@ -6,7 +6,7 @@ export interface PeerObserver {
   /** A peer was added or removed. */
   known(peer: MemberId): void;
   forgotten(peer: MemberId): void;
-  /** The stream to the peer is open, and the peer has answered. */
+  /** The stream to the peer is open, and the peer has responded. */
   active(peer: MemberId): void;
   /** An open stream has broken. */
   disconnected(peer: MemberId): void;

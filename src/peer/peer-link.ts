@@ -102,11 +102,11 @@ export class PeerLink {
     if (!changed) return;
     this.#urls = urls;
     this.#attempts = 0;
-    this.hasten();
+    this.reconnectNow();
   }
 
   /** If there is no stream, tries again at once. */
-  hasten(): void {
+  reconnectNow(): void {
     if (this.#stream === undefined && !this.#closed) this.#openAfter(0);
   }
 
@@ -124,7 +124,7 @@ export class PeerLink {
       const urgent = this.#urgent.take(FRAME_BYTES_MAX);
       const bulk = urgent.cost < FRAME_BYTES_MAX ? this.#bulk.take(FRAME_BYTES_MAX - urgent.cost) : NO_LOAD;
       if (urgent.cost + bulk.cost === 0) {
-        // Messages wait for credit. Asks for it, unless a frame has done so.
+        // Messages wait for credit. Requests it, unless a frame has done so.
         if (this.#unacked.owedSince === undefined) this.#writeFrame(NO_LOAD, NO_LOAD);
         return;
       }
@@ -179,7 +179,7 @@ export class PeerLink {
       this.#unacked.add(this.#frameNumber, NO_COST, this.#lastHeardAt);
       stream.write(encodePeerFrame({ hello: helloTo(peer, identity), number: this.#frameNumber, messages: [] }));
     } catch (error) {
-      this.#ended({ text: String(error), refused: false });
+      this.#ended({ text: String(error), rejected: false });
     }
   }
 
@@ -234,7 +234,7 @@ export class PeerLink {
       this.#closing?.();
       return;
     }
-    this.#tellOf(problem, url);
+    this.#logProblem(problem, url);
     if (problem.exclusion !== undefined) this.#options.excluded(problem.exclusion);
     if (this.#isOpen && this.#options.clock.now() - this.#openedAt >= RECONNECT_MS_MAX) this.#failuresInARow = 0;
     this.#isOpen = false;
@@ -246,13 +246,13 @@ export class PeerLink {
     this.#openAfter(delayMs * (0.5 + fraction(this.#options.prng) / 2));
   }
 
-  #tellOf({ text, refused }: StreamProblem, url: string | undefined): void {
+  #logProblem({ text, rejected }: StreamProblem, url: string | undefined): void {
     const { logger, observer, peer } = this.#options;
     const fields = { peer, url, error: text };
     if (this.#isOpen) {
       observer.disconnected(peer);
       logger.warn('lost the connection to a peer', fields);
-    } else if (refused) {
+    } else if (rejected) {
       this.#logThrottle.make(`refused: ${text}`, () => logger.warn('a peer refuses to talk to this member', fields));
     } else {
       this.#logThrottle.make(`unreachable: ${text}`, () => logger.warn('a peer cannot be reached', fields));
@@ -270,11 +270,11 @@ export class PeerLink {
       this.#checkLater();
       if (this.#stream === undefined) return;
       const now = this.#options.clock.now();
-      const { owedSince, askedAt } = this.#unacked;
+      const { owedSince, ackRequestedAt } = this.#unacked;
       if (owedSince !== undefined && now - Math.max(owedSince, this.#lastHeardAt) > SILENCE_MS_MAX) {
         this.#stream.cut();
-        this.#ended({ text: `no answer for ${SILENCE_MS_MAX} ms`, refused: false });
-      } else if (this.#isOpen && now - askedAt >= PROBE_MS) {
+        this.#ended({ text: `no answer for ${SILENCE_MS_MAX} ms`, rejected: false });
+      } else if (this.#isOpen && now - ackRequestedAt >= PROBE_MS) {
         this.#writeFrame(NO_LOAD, NO_LOAD);
       }
     });

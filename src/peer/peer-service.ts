@@ -1,5 +1,5 @@
 /**
- * The methods that a member serves on its peer port: messages, snapshots, questions, its state for a member that has
+ * The methods that a member serves on its peer port: messages, snapshots, requests, its state for a member that has
  * lost its own, and the list of members.
  */
 
@@ -16,11 +16,11 @@ import {
 import type { MemberId } from '../raft/index.ts';
 import type { CallContext, DuplexStream, Method } from '../wire/index.ts';
 import {
-  ASK_METHOD,
   helloProblem,
   type Identity,
   MEMBERS_METHOD,
   MESSAGES_METHOD,
+  REQUEST_METHOD,
   SNAPSHOT_METHOD,
   STATE_METHOD,
 } from './hello.ts';
@@ -39,7 +39,7 @@ export interface PeerServiceOptions {
   readonly memberId: MemberId;
   readonly receiver: PeerReceiver;
   /** Called after each valid hello: a peer that can connect can be reached. */
-  readonly heardFrom?: ((peer: PeerAddress) => void) | undefined;
+  readonly peerConnected?: ((peer: PeerAddress) => void) | undefined;
   /** The members that this one knows of. */
   readonly members: () => readonly PeerMember[];
   /** Judges the request of a member without a log. */
@@ -69,7 +69,7 @@ export function peerMethods(options: PeerServiceOptions): ReadonlyMap<string, Me
       receiver,
       met: (peer) => {
         receiver.met?.(peer);
-        options.heardFrom?.(peer);
+        options.peerConnected?.(peer);
       },
     });
 
@@ -95,10 +95,10 @@ export function peerMethods(options: PeerServiceOptions): ReadonlyMap<string, Me
     stream.onHalfClose(() => incoming.brokenOff());
     call.onCancelled(() => incoming.brokenOff());
   };
-  const answer = (request: Bytes): Promise<Bytes> => {
-    const { hello, question } = decodeAddressedRequest(request);
+  const response = (request: Bytes): Promise<Bytes> => {
+    const { hello, body } = decodeAddressedRequest(request);
     if (hello === undefined || helloProblem(hello, identity) !== undefined) throw new RequestError('clusterIdMismatch');
-    return receiver.answer(question);
+    return receiver.respond(body);
   };
   const list = async (bytes: Bytes): Promise<Bytes> => {
     const request = decodeMembersRequest(bytes);
@@ -110,7 +110,7 @@ export function peerMethods(options: PeerServiceOptions): ReadonlyMap<string, Me
     [SNAPSHOT_METHOD, { kind: 'duplex', handler: snapshot }],
     [STATE_METHOD, { kind: 'serverStream', handler: (hello, stream, call) => sendState(options, hello, stream, call) }],
     [MEMBERS_METHOD, { kind: 'unary', handler: list }],
-    [ASK_METHOD, { kind: 'unary', handler: answer }],
+    [REQUEST_METHOD, { kind: 'unary', handler: response }],
   ]);
 }
 

@@ -1,6 +1,6 @@
 /**
  * Sends a snapshot to a peer, on a connection of its own: hello and message, the state in chunks at the peer's pace,
- * then the checksum. The peer's answer confirms that it has everything.
+ * then the checksum. The peer's response confirms that it has everything.
  *
  *     -> hello, installSnapshot      <- (FailedPrecondition, ResourceExhausted: not wanted; at any time)
  *     -> data -> data -> data
@@ -33,7 +33,7 @@ export class SnapshotUpload {
   readonly #call: ClientCall;
   readonly #interruption = new Interruption();
   #isAllSent = false;
-  #answered: (() => void) | undefined;
+  #confirmed: (() => void) | undefined;
   /** Resolves the wait for flow control. */
   #go: (() => void) | undefined;
   #stalled: Timer | undefined;
@@ -43,12 +43,12 @@ export class SnapshotUpload {
     this.#options = options;
     this.#channel = options.openChannel(options.url);
     this.#call = this.#channel.call(SNAPSHOT_METHOD, {
-      // The answer has no content.
+      // The response has no content.
       message: () => {},
       writable: () => this.#go?.(),
       ended: ({ code, message }) => {
         if (code !== Status.ok) this.cut(message);
-        else if (this.#isAllSent) this.#answered?.();
+        else if (this.#isAllSent) this.#confirmed?.();
         else this.cut('the peer has answered before it had all of the snapshot');
       },
     });
@@ -57,8 +57,8 @@ export class SnapshotUpload {
   /** Resolves when the peer has confirmed everything. Rejects if it has not, or after `cut`. May be called once. */
   async run(chunks: AsyncIterable<Bytes>): Promise<void> {
     const { hello, message } = this.#options;
-    const answer = new Promise<void>((resolve) => {
-      this.#answered = resolve;
+    const response = new Promise<void>((resolve) => {
+      this.#confirmed = resolve;
     });
     const iterator = chunks[Symbol.asyncIterator]();
     let crc = 0;
@@ -76,7 +76,7 @@ export class SnapshotUpload {
       await this.#write(encodeSnapshotChunk({ crc, last: true }));
       this.#call.end();
       this.#allow(SNAPSHOT_INSTALL_MS_MAX);
-      await this.#interruption.unless(answer);
+      await this.#interruption.unless(response);
     } finally {
       this.#stalled?.cancel();
       this.#call.cancel();

@@ -38,7 +38,7 @@ export class StreamGuard {
   /** Checks the hello. Returns false if it has ended the stream. */
   greet(hello: PeerHello | undefined): boolean {
     if (hello === undefined) {
-      this.#refuse('the stream does not begin with a hello', undefined);
+      this.#reject('the stream does not begin with a hello', undefined);
       return false;
     }
     const from = raftId(hello.from);
@@ -47,7 +47,7 @@ export class StreamGuard {
     if (hello.clusterId === identity.clusterId && !this.#isAdmitted(from, hello.emptyLog === true)) return false;
     const problem = helloProblem(hello, identity);
     if (problem !== undefined) {
-      this.#refuse(problem, from);
+      this.#reject(problem, from);
       return false;
     }
     this.#from = from;
@@ -86,18 +86,18 @@ export class StreamGuard {
   fail(problem: string): void {
     const { observer } = this.#options;
     if (this.#from !== undefined) observer.receiveFailed(this.#from);
-    this.#refuse(problem, this.#from);
+    this.#reject(problem, this.#from);
   }
 
   #isAdmitted(from: MemberId, emptyLog: boolean): boolean {
     const why = this.#options.receiver.excludes?.(from, emptyLog);
     if (why === undefined) return true;
     const { code, message } = exclusionEnd(why, from);
-    this.#refuse(message, from, code);
+    this.#reject(message, from, code);
     return false;
   }
 
-  #refuse(problem: string, peer: MemberId | undefined, code: Status = Status.failedPrecondition): void {
+  #reject(problem: string, peer: MemberId | undefined, code: Status = Status.failedPrecondition): void {
     const { stream, call, logger, logThrottle } = this.#options;
     // Without the port, which changes with each connection.
     const address = call.peer.slice(0, call.peer.lastIndexOf(':'));

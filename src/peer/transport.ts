@@ -39,10 +39,10 @@ export interface PeerTransport {
    */
   sendSnapshot(message: MessageOf<'installSnapshot'>, snapshot: OutgoingSnapshot): Promise<void>;
   /**
-   * Asks a peer a small question. Rejects with an Error if there is no answer within RESPONSE_MS_MAX; the peer may have
-   * received the question. Does not wait behind messages.
+   * Sends a small request to a peer. Rejects with an Error if there is no response within RESPONSE_MS_MAX; the peer may
+   * have received the request. Does not wait behind messages.
    */
-  ask(to: MemberId, question: Bytes): Promise<Bytes>;
+  request(to: MemberId, body: Bytes): Promise<Bytes>;
   /** Sends what it can in a moment, cancels snapshots, and closes. Nothing is sent afterwards. */
   close(): Promise<void>;
 }
@@ -64,11 +64,11 @@ export interface PeerReceiver {
    * down. Called with false when it is connected again, or no peer any more. Must not throw.
    */
   reportDown?(peer: MemberId, isDown: boolean): void;
-  /** Whether this member's log is empty. Peers are told so first. Must not throw. */
+  /** Whether this member's log is empty. Peers are notified first. Must not throw. */
   hasEmptyLog?(): boolean;
   /**
-   * Why that peer is excluded; undefined if it is not. The peer is told. `emptyLog`: the peer's log is empty. Must not
-   * throw.
+   * Why that peer is excluded; undefined if it is not. The peer is notified. `emptyLog`: the peer's log is empty. Must
+   * not throw.
    */
   excludes?(peer: MemberId, emptyLog: boolean): Exclusion | undefined;
   /** A peer says that this member is excluded. Called at each attempt to reach it. Must not throw. */
@@ -80,6 +80,6 @@ export interface PeerReceiver {
    * from a deposed one that does not know it yet.
    */
   receiveSnapshot(message: MessageOf<'installSnapshot'>, chunks: AsyncIterable<Bytes>): Promise<void>;
-  /** Answers a peer's question. Rejects if it cannot, and the peer is told so. */
-  answer(question: Bytes): Promise<Bytes>;
+  /** Handles a peer's request. Rejects if it cannot, and the peer is notified. */
+  respond(body: Bytes): Promise<Bytes>;
 }

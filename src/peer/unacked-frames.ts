@@ -1,18 +1,18 @@
 /**
- * Frames that are sent and not acknowledged. An acknowledgement costs as much as a frame, so few frames ask for one. It
+ * Frames that are sent and not acknowledged. An acknowledgement costs as much as a frame, so few frames request one. It
  * counts for all frames before it too:
  *
  *     quiet quiet quiet asks quiet quiet ...      the fourth is acknowledged: credit for four
  *
  * A frame asks if, since the last frame that did,
  *
- * - ASK_SHARE of a lane's credit has been used, so that new credit comes while there is some left; or
- * - ASK_MS have passed, to notice a peer that is gone and to measure the round trip.
+ * - ACK_REQUEST_SHARE of a lane's credit has been used, so that new credit comes while there is some left; or
+ * - ACK_REQUEST_MS have passed, to notice a peer that is gone and to measure the round trip.
  *
  * A frame without messages always asks: it is sent for that alone.
  */
 
-import { ASK_MS, ASK_SHARE, BULK_UNACKED_BYTES_MAX, URGENT_UNACKED_BYTES_MAX } from './limits.ts';
+import { ACK_REQUEST_MS, ACK_REQUEST_SHARE, BULK_UNACKED_BYTES_MAX, URGENT_UNACKED_BYTES_MAX } from './limits.ts';
 
 /** The credit of each lane that frames use until they are acknowledged. */
 export interface FrameCost {
@@ -29,34 +29,34 @@ interface AskingFrame {
 
 export class UnackedFrames {
   /** Oldest first. */
-  #asking: AskingFrame[] = [];
-  #askedAt = 0;
+  #access: AskingFrame[] = [];
+  #ackRequestedAt = 0;
   /** The cost of the quiet frames after the last one that asked. */
   #urgent = 0;
   #bulk = 0;
 
   /** When a frame last asked. */
-  get askedAt(): number {
-    return this.#askedAt;
+  get ackRequestedAt(): number {
+    return this.#ackRequestedAt;
   }
 
   /** Since when an acknowledgement is pending; undefined if none is. */
   get owedSince(): number | undefined {
-    return this.#asking[0]?.sentAt;
+    return this.#access[0]?.sentAt;
   }
 
-  /** Adds a frame that is about to be sent. Returns whether it must ask for an acknowledgement. */
+  /** Adds a frame that is about to be sent. Returns whether it must request an acknowledgement. */
   add(number: number, cost: FrameCost, now: number): boolean {
     this.#urgent += cost.urgent;
     this.#bulk += cost.bulk;
-    const asks =
+    const requestsAck =
       cost.urgent + cost.bulk === 0 ||
-      this.#urgent >= ASK_SHARE * URGENT_UNACKED_BYTES_MAX ||
-      this.#bulk >= ASK_SHARE * BULK_UNACKED_BYTES_MAX ||
-      now - this.#askedAt >= ASK_MS;
-    if (!asks) return false;
-    this.#asking.push({ number, sentAt: now, cost: { urgent: this.#urgent, bulk: this.#bulk } });
-    this.#askedAt = now;
+      this.#urgent >= ACK_REQUEST_SHARE * URGENT_UNACKED_BYTES_MAX ||
+      this.#bulk >= ACK_REQUEST_SHARE * BULK_UNACKED_BYTES_MAX ||
+      now - this.#ackRequestedAt >= ACK_REQUEST_MS;
+    if (!requestsAck) return false;
+    this.#access.push({ number, sentAt: now, cost: { urgent: this.#urgent, bulk: this.#bulk } });
+    this.#ackRequestedAt = now;
     this.#urgent = 0;
     this.#bulk = 0;
     return true;
@@ -70,17 +70,17 @@ export class UnackedFrames {
     let urgent = 0;
     let bulk = 0;
     let sentAt: number | undefined;
-    while (this.#asking[0] !== undefined && this.#asking[0].number <= number) {
-      ({ sentAt } = this.#asking[0]);
-      urgent += this.#asking[0].cost.urgent;
-      bulk += this.#asking[0].cost.bulk;
-      this.#asking.shift();
+    while (this.#access[0] !== undefined && this.#access[0].number <= number) {
+      ({ sentAt } = this.#access[0]);
+      urgent += this.#access[0].cost.urgent;
+      bulk += this.#access[0].cost.bulk;
+      this.#access.shift();
     }
     return sentAt === undefined ? undefined : { cost: { urgent, bulk }, sentAt };
   }
 
   clear(): void {
-    this.#asking = [];
+    this.#access = [];
     this.#urgent = 0;
     this.#bulk = 0;
   }

@@ -27,11 +27,11 @@ import { type DataDirectoryOptions, LevelDatabases, NodeDisk, openDataDirectory 
 import { DataVolume } from './bootstrap/data-volume.ts';
 import { discovered } from './bootstrap/discovery.ts';
 import {
-  type Asking,
   assignedCluster,
   describedCluster,
   type NewCluster,
   newCluster,
+  type PeerAccess,
   rejoinedCluster,
   urlsOfOthers,
 } from './bootstrap/new-cluster.ts';
@@ -45,11 +45,11 @@ import { memberTls } from './ports/member-tls.ts';
 import { listenForPeers, openPeerPort } from './ports/peer-port.ts';
 import { ShutdownReason } from './shutdown-reason.ts';
 
-/** How long calls under way may take when the member is stopped. */
+/** How long calls in flight may take when the member is stopped. */
 const GRACE_MS = 1000;
 
-/** A member that joins, and to which nobody answers, asks again after this time. */
-const ASK_AGAIN_MS = 1000;
+/** A member that joins, and to which nobody responds, asks again after this time. */
+const JOIN_RETRY_MS = 1000;
 
 /**
  * The ids of proposals begin at a random number below this, so that entries of an earlier run match none of this one.
@@ -68,8 +68,8 @@ export interface Host {
   readonly serving: () => unknown;
   /** Whether a leader hands over to another member first. True if not given; false if all members stop. */
   readonly handsOver?: boolean;
-  /** Whether the process goes on without the server. Then a start that is cut short is closed as well. */
-  readonly goesOn?: boolean;
+  /** Whether the process continues without the server. Then a start that is cut short is closed as well. */
+  readonly outlivesServer?: boolean;
 }
 
 /** Runs a server that has the process to itself. `greet` is called when clients are served. */
@@ -87,8 +87,8 @@ export async function startServer(
 }
 
 /**
- * Resolves when the server has stopped. Rejects if it cannot start or go on. Everything is closed then, except after a
- * start that a signal has interrupted: the process ends, and leaves the data as after a crash.
+ * Resolves when the server has stopped. Rejects if it cannot start or continue. Everything is closed then, except after
+ * a start that a signal has interrupted: the process ends, and leaves the data as after a crash.
  */
 export async function runServer(given: ServerConfig, host: Host): Promise<void> {
   const { logger, env, ending } = host;
@@ -157,7 +157,7 @@ async function runMember(finding: Promise<NewCluster>, server: ServerParts, host
   let booting: Promise<BootedNode> | undefined;
   let booted: BootedNode | undefined;
   let monitoring: Monitoring | undefined;
-  let closesAll = host.goesOn === true;
+  let closesAll = host.outlivesServer === true;
   try {
     const cluster = await ending.unless(finding);
     if (cluster === undefined) return;
@@ -200,15 +200,15 @@ interface MemberParts extends Omit<ClientServicesOptions, 'node' | 'reports'> {
 function bootMember(parts: MemberParts): Promise<BootedNode> {
   const { config, clock, logger, tls, metrics, failpoints, cluster, ending } = parts;
   const { identity } = cluster;
-  const data = (hears: DiskFailure): DataDirectoryOptions =>
-    dataOptions({ config, clock, logger, identity, metrics, hears, failpoints });
+  const data = (listener: DiskFailure): DataDirectoryOptions =>
+    dataOptions({ config, clock, logger, identity, metrics, listener, failpoints });
   const options: BootOptions = {
     ...cluster,
     settings: nodeSettings(config),
     clock,
     logger,
     observer: metrics.nodeObserver,
-    open: (hears) => openDataDirectory(data(hears)),
+    open: (listener) => openDataDirectory(data(listener)),
     firstProposalId: randomInt(1, FIRST_PROPOSAL_ID_MAX),
     network: (end) =>
       openPeerPort({ config, clock, logger, tls, observer: metrics.metrics.peers, urls: identity.peerUrls, end }),
@@ -223,7 +223,7 @@ function bootMember(parts: MemberParts): Promise<BootedNode> {
     failpoints,
   };
   const { openChannel } = tls;
-  return startRebuilding(() => boot(options), { config, clock, logger, openChannel, ending, data: data(DEAF) });
+  return startRebuilding(() => boot(options), { config, clock, logger, openChannel, ending, data: data(NO_LISTENER) });
 }
 
 /** Serves clients until the server ends. Rejects with the error that ends it, if there is one. */
@@ -252,19 +252,19 @@ async function completed(config: ServerConfig, clock: Clock, logger: Logger): Pr
 }
 
 /** A member with a log ignores the flags for a new cluster, except its name. */
-async function clusterOf(config: ServerConfig, asking: Asking): Promise<NewCluster> {
-  if (await new DataVolume(config).hasLog()) return await rejoinedCluster(config, asking.openChannel);
+async function clusterOf(config: ServerConfig, access: PeerAccess): Promise<NewCluster> {
+  if (await new DataVolume(config).hasLog()) return await rejoinedCluster(config, access.openChannel);
   if (config.forceNewCluster && config.initialCluster.length > 1) {
     throw new Error(
       `--force-new-cluster goes on with the data of one member, and there is none in ${config.dataDirectory}: give --data-dir the data of the member ` +
         'that is to go on, or leave the flag out',
     );
   }
-  return await newCluster(config, asking);
+  return await newCluster(config, access);
 }
 
 async function pause(ending: ShutdownReason): Promise<void> {
-  if ((await ending.unless(sleep(ASK_AGAIN_MS, true))) === undefined) throw new Error('the server ends');
+  if ((await ending.unless(sleep(JOIN_RETRY_MS, true))) === undefined) throw new Error('the server ends');
 }
 
 function nodeSettings(config: ServerConfig): NodeSettings {
@@ -293,12 +293,12 @@ interface DataOptions {
   readonly logger: Logger;
   readonly identity: NodeIdentity;
   readonly metrics: MemberMetrics;
-  readonly hears: DiskFailure;
+  readonly listener: DiskFailure;
   readonly failpoints: Failpoints | undefined;
 }
 
 function dataOptions(options: DataOptions): DataDirectoryOptions {
-  const { config, clock, logger, identity, metrics, hears, failpoints } = options;
+  const { config, clock, logger, identity, metrics, listener, failpoints } = options;
   return {
     disk: new NodeDisk({ syncs: !config.noFsync }),
     path: config.dataDirectory,
@@ -307,7 +307,7 @@ function dataOptions(options: DataOptions): DataDirectoryOptions {
     wal: {
       ...metrics.walObserver,
       clock,
-      onSpaceChange: (isShort) => hears.spaceChanged('write-ahead log', isShort),
+      onSpaceChange: (isShort) => listener.spaceChanged('write-ahead log', isShort),
       failpoints,
     },
     tables: new LevelDatabases((rest) => {
@@ -316,8 +316,8 @@ function dataOptions(options: DataOptions): DataDirectoryOptions {
     backend: {
       ...metrics.backendObserver,
       cacheBytes: memoryLimitsOf(config).cacheBytes,
-      onFailure: (error) => hears.storeFailed(error),
-      onSpaceChange: (isFull) => hears.spaceChanged('store', isFull),
+      onFailure: (error) => listener.storeFailed(error),
+      onSpaceChange: (isFull) => listener.spaceChanged('store', isFull),
       clock,
       failpoints,
     },
@@ -325,4 +325,4 @@ function dataOptions(options: DataOptions): DataDirectoryOptions {
 }
 
 /** Before there is a node, problems of the disk are reported by rejections. */
-const DEAF: DiskFailure = { storeFailed: () => undefined, spaceChanged: () => undefined };
+const NO_LISTENER: DiskFailure = { storeFailed: () => undefined, spaceChanged: () => undefined };

@@ -115,14 +115,14 @@ test('questions between members and their answers survive encoding and decoding'
     fc.record({ kind: fc.constant('leaseTime' as const), time }),
     fc.record({ kind: fc.constant('report' as const), report: memberReport }),
     fc.record({ kind: fc.constant('hash' as const), hash: storeHash }),
-    fc.constant<PeerResponse>({ kind: 'refused' }),
+    fc.constant<PeerResponse>({ kind: 'rejected' }),
   );
   fc.assert(
     fc.property(question, answer, (asked, answered) => {
       const hello = { clusterId: 1n, from: 2n, to: 3n, protocol: 1 };
-      const sent = decodeAddressedRequest(encodeAddressedRequest({ hello, question: encodePeerRequest(asked) }));
+      const sent = decodeAddressedRequest(encodeAddressedRequest({ hello, body: encodePeerRequest(asked) }));
       expect(sent.hello).toEqual(hello);
-      expect(decodePeerRequest(sent.question)).toEqual(asked);
+      expect(decodePeerRequest(sent.body)).toEqual(asked);
       expect(decodePeerResponse(encodePeerResponse(answered))).toEqual(answered);
     }),
     { seed: 52, numRuns: 300 },
@@ -131,5 +131,5 @@ test('questions between members and their answers survive encoding and decoding'
 
 test('questions and answers of a newer version are recognized as unknown', () => {
   expect(decodePeerRequest(Uint8Array.of(0x7a, 0))).toBeUndefined();
-  expect(decodePeerResponse(Uint8Array.of(0x7a, 0))).toEqual({ kind: 'refused' });
+  expect(decodePeerResponse(Uint8Array.of(0x7a, 0))).toEqual({ kind: 'rejected' });
 });

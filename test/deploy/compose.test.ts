@@ -1,7 +1,7 @@
 /**
- * docker-compose.yml, for real: its image built, its containers killed, cut off and taken down, under a project name
- * and ports of their own. Takes some minutes, so it runs only when it is asked for, `npm run test:compose`, and needs a
- * Docker engine with Compose v2; images come from wherever the engine has them (PROMETHEUS_IMAGE names another
+ * docker-compose.yml, for real: its image built, its containers killed, partitioned and taken down, under a project
+ * name and ports of their own. Takes some minutes, so it runs only when it is requested, `npm run test:compose`, and
+ * needs a Docker engine with Compose v2; images come from wherever the engine has them (PROMETHEUS_IMAGE names another
  * Prometheus).
  */
 
@@ -57,7 +57,7 @@ async function inspected(service: string, template: string): Promise<string> {
   return await docker('inspect', '--format', template, await containerOf(service));
 }
 
-/** Asks until it holds; whoever calls has a time limit of its own. A rejection is no answer yet. */
+/** Asks until it holds; whoever calls has a time limit of its own. A rejection is no response yet. */
 async function until(holds: () => Promise<boolean>): Promise<void> {
   while (!(await holds().catch(() => false))) await sleep(ASK_EVERY_MS);
 }
@@ -79,7 +79,7 @@ async function putOnce(client: Client, key: string): Promise<void> {
   });
 }
 
-/** The keys that the watch hears of, up to and with `last`. */
+/** The keys that the watch is notified of, up to and with `last`. */
 async function heard(watch: Watch, last: string): Promise<string[]> {
   const keys: string[] = [];
   for await (const event of watch) {
@@ -127,7 +127,7 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     await docker('image', 'rm', '-f', 'watchraft:test');
   }, TEST_WITHIN_MS);
 
-  test('starts healthy members with few rights', async () => {
+  test('starts healthy members with few privileges', async () => {
     for (const service of [...MEMBERS, 'prometheus']) {
       expect(await inspected(service, '{{.State.Health.Status}} {{.HostConfig.ReadonlyRootfs}}')).toBe('healthy true');
     }
@@ -181,7 +181,7 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     await until(async () => (await query('up{job="etcd"} == 1')).length === 3);
   });
 
-  test('a member that is cut off is not ready, and catches up later with its watch', async () => {
+  test('a member that is partitioned is not ready, and catches up later with its watch', async () => {
     const [leader, follower] = await roles();
     const watch = clients[follower].watch('cut', { prefix: true });
     await watch.created;
@@ -205,7 +205,7 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     await until(async () => (await query('etcd_debugging_mvcc_pending_events_total == 0')).length === 3);
   });
 
-  test('a leader that is told to stop hands over and ends in order', async () => {
+  test('a leader that is told to stop hands over and shuts down gracefully', async () => {
     const [leader, follower] = await roles();
     await compose('stop', leader);
     expect(await inspected(leader, '{{.State.ExitCode}} {{.State.OOMKilled}}')).toBe('0 false');

@@ -36,7 +36,7 @@ async function end(): Promise<void> {
 const health = (...words: string[]): Promise<Said> =>
   runProgram(process.execPath, [resolve(TOP, 'deploy/health.mjs'), '--pid', String(member?.pid), ...words]);
 
-test('a member with TLS that asks for certificates, on another port, by variables', async () => {
+test('a member with TLS that requests certificates, on another port, by variables', async () => {
   const files = new CertificateFiles(join(directory, 'tls'));
   const { cert, key } = await files.issue({ commonName: 'n1', hosts: HOSTS });
   // The member takes DER, which Node's own options do not.

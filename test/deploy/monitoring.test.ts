@@ -1,6 +1,6 @@
 /**
  * Prometheus with the project's own configuration, beside three members as processes: whatever the alerts and the
- * dashboard ask for is there, and what it answers is no error and not empty.
+ * dashboard query is there, and its result is no error and not empty.
  */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
@@ -186,7 +186,7 @@ describe.skipIf(!hasTools('prometheus'))('beside three members', () => {
 
   const targets = panels().flatMap(({ title, targets: all = [] }) => all.map(({ expr }) => [title, expr] as const));
   test.each(targets)('the panel %s shows something', async (_title, expression) => {
-    // A member that does not answer within one interval has no values until the next.
+    // A member that does not respond within one interval has no values until the next.
     await expect.poll(() => query(withoutVariables(expression))).not.toEqual([]);
   });
 
@@ -197,7 +197,7 @@ describe.skipIf(!hasTools('prometheus'))('beside three members', () => {
     );
     const raised = async (): Promise<readonly string[]> =>
       (await query('ALERTS')).map(({ metric }) => metric['alertname'] ?? '').filter((alert) => !ofTimes.has(alert));
-    // After one interval without an answer the alert is pending until the next.
+    // After one interval without a response the alert is pending until the next.
     await expect.poll(raised).toEqual([]);
   });
 

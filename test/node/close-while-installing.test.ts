@@ -39,7 +39,7 @@ test.each([
   const noOne = {
     receive: () => undefined,
     receiveSnapshot: () => Promise.resolve(),
-    answer: async () => EMPTY_BYTES,
+    respond: async () => EMPTY_BYTES,
   };
   const transport = new MemoryNetwork(clock, new SeededPrng(1)).join('2', noOne);
   const log = new RaftLog({ clock, raft, wal, transport, owner, tickMs: 100, catchUpEntries: 10, leaderlessMs: 1000 });

@@ -24,7 +24,7 @@ function told(...states: readonly ReturnType<typeof state>[]): string[][] {
   const news = new ClusterEventLog(logger, { clusterId: 0xcn, memberId: 1n }, first);
   return later.map((next) => {
     logger.entries.length = 0;
-    news.tell(next);
+    news.logChanges(next);
     return logger.entries.map(({ message, fields }) => {
       const { 'cluster-id': _cluster, 'local-member-id': _member, ...own } = fields;
       return `${message} ${Object.values(own).join(' ')}`;
@@ -63,7 +63,7 @@ test('the state at the start is logged as such', () => {
   const alarm: Alarm = { memberId: 1n, type: 'nospace' };
   const own = { clusterId: 0xcn, memberId: 1n };
   const news = new ClusterEventLog(logger, own, state([member(1n), member(2n)], [alarm]));
-  news.tell(state([member(1n), member(2n)], [alarm]));
+  news.logChanges(state([member(1n), member(2n)], [alarm]));
   expect(logger.entries.map(({ level, message }) => `${level} ${message}`)).toEqual([
     'info recovered/added member from store',
     'info recovered/added member from store',

@@ -34,7 +34,7 @@ const put = (cluster: MemoryCluster, { node }: MemoryMember, key: string): Promi
 
 const told = (cluster: MemoryCluster): readonly string[] => cluster.errors.splice(0).map(({ name }) => name);
 
-test.each(STATES)('a member without its data (%s) is refused by the leader, which continues', async (state) => {
+test.each(STATES)('a member without its data (%s) is rejected by the leader, which continues', async (state) => {
   const { cluster, leader, followers } = await started();
   const [emptied] = followers as [MemoryMember];
   await emptied.kill();
@@ -152,7 +152,7 @@ function entry(name: string): Entry {
   return { kind: 'normal', index: 7, term: 2, data };
 }
 
-test('a member is known to have had a log by its introduction, applied or not, and by what it has acknowledged to the leader', () => {
+test('a member is known to have had a log by its published name, applied or not, and by what it has acknowledged to the leader', () => {
   const membership = new Membership({ members: [MEMBER], removed: [] });
   let acknowledged = 1;
   const exclusions = new Exclusions(

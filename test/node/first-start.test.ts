@@ -24,7 +24,7 @@ test.each([1, 3])(
   },
 );
 
-test('a member introduces itself once, and not again at its next start', async () => {
+test('a member publishes its name once, and not again at its next start', async () => {
   const cluster = new MemoryCluster(1);
   await cluster.start();
   const [member] = cluster.members as [MemoryMember];

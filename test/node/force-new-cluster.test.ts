@@ -1,4 +1,4 @@
-/** A member goes on alone, whatever its log has in store for it. */
+/** A member continues alone, whatever its log has in store for it. */
 
 import { expect, test } from 'vitest';
 import { bytesOf, present } from '../../src/base/index.ts';
@@ -44,7 +44,7 @@ test('an uncommitted removal of the surviving member is undone', async () => {
   await cluster.end();
 });
 
-test('a member that has not received its own addition refuses to go on alone, and can still join', async () => {
+test('a member that has not received its own addition does not continue alone, and can still join', async () => {
   const cluster = new MemoryCluster(3);
   const member = present(cluster.members[0], 'a member');
   await member.start({ state: 'existing' });

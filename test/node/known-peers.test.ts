@@ -1,5 +1,5 @@
 /**
- * The addresses that a member tries: also those of a leader that was added while the member was away, and not those of
+ * The addresses that a member tries: also those of a leader that was added while the member was down, and not those of
  * removed members.
  */
 

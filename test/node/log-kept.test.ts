@@ -95,7 +95,7 @@ async function leading(
   const mute: PeerReceiver = {
     receive: () => undefined,
     receiveSnapshot: receiveSnapshot ?? (() => Promise.resolve()),
-    answer: async () => Uint8Array.of(),
+    respond: async () => Uint8Array.of(),
   };
   const transport = network.join('1', mute);
   network.join('2', mute);

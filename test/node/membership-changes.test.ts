@@ -5,7 +5,7 @@ import { raftId } from '../../src/codec/index.ts';
 import type { ClusterMember } from '../../src/node/index.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 
-/** The delay of a follower's request to the leader, and of the answer. */
+/** The delay of a follower's request to the leader, and of the response. */
 const WAY_MS = 100;
 
 let cluster: MemoryCluster;
@@ -71,19 +71,19 @@ test('a learner that is removed during its promotion stays removed', async () =>
   expect(cluster.errors.splice(0).map(({ name }) => name)).toEqual(['MemberRemovedError']);
 });
 
-test('a member that was removed while it was away is told so when it comes back', async () => {
+test('a member that was removed while it was down is notified when it comes back', async () => {
   cluster.isolate(follower);
   await cluster.until(() => follower.node.leader === 0n);
   await cluster.settled(leader.node.changes.remove(follower.id));
   await cluster.pass(5000);
   expect(cluster.errors).toEqual([]);
   cluster.isolate(follower, false);
-  const isTold = (): boolean => cluster.errors.some(({ name }) => name === 'MemberRemovedError');
-  await cluster.until(isTold);
+  const isInLog = (): boolean => cluster.errors.some(({ name }) => name === 'MemberRemovedError');
+  await cluster.until(isInLog);
   await follower.kill();
   cluster.errors.splice(0);
   await follower.start();
-  await cluster.until(isTold);
+  await cluster.until(isInLog);
   await follower.kill();
   cluster.errors.splice(0);
   expect(leader.node.isLeader).toBe(true);
@@ -101,7 +101,7 @@ test('two additions at the same time are checked one after the other', async () 
 
 test('a change during a leadership transfer is made by the next leader', async () => {
   const [, other] = cluster.followers() as [MemoryMember, MemoryMember];
-  // The target hears nothing, so the transfer is under way until it is given up.
+  // The target hears nothing, so the transfer is in flight until it is given up.
   cluster.network.setLink(raftId(leader.id), raftId(follower.id), { isCut: true });
   const moved = leader.node.changes.moveLeader(follower.id).catch((error: unknown) => error);
   await cluster.pass(10);

@@ -47,7 +47,7 @@ test('a proposal of the leader of a term is accepted in that term only', async (
   const noOne = {
     receive: () => undefined,
     receiveSnapshot: () => Promise.resolve(),
-    answer: async () => Uint8Array.of(),
+    respond: async () => Uint8Array.of(),
   };
   const transport = new MemoryNetwork(clock, new SeededPrng(1)).join('1', noOne);
   const log = new RaftLog({ clock, raft, wal, transport, owner, tickMs: 100, catchUpEntries: 10, leaderlessMs: 1000 });

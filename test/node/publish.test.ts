@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { RequestError } from '../../src/base/index.ts';
 import { Membership } from '../../src/machine/index.ts';
-import { introduce } from '../../src/node/membership/publish.ts';
+import { publishAttributes } from '../../src/node/membership/publish.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
@@ -15,7 +15,7 @@ test('a member without a leader logs that again and again, but more and more rar
   const logger = new MemoryLogger();
   const tries = 10_000;
   let tried = 0;
-  const introduced = introduce({
+  const introduced = publishAttributes({
     clock,
     logger,
     identity: { clusterId: 1n, memberId: 1n, name: 'n1', peerUrls: [], clientUrls: [] },

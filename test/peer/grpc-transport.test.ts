@@ -19,7 +19,7 @@ import {
   SILENCE_MS_MAX,
   SNAPSHOT_STALLED_MS_MAX,
 } from '../../src/peer/index.ts';
-import { ASK_SHARE } from '../../src/peer/limits.ts';
+import { ACK_REQUEST_SHARE } from '../../src/peer/limits.ts';
 import type { DuplexStream } from '../../src/wire/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import {
@@ -144,7 +144,7 @@ describe('connecting', () => {
     expect(connected?.fields).toEqual({ peer: '2', url: url(port) });
   });
 
-  test('a peer that comes back and connects first is answered at once', async () => {
+  test('a peer that comes back and connects first gets a response at once', async () => {
     const [gone, port] = await world.serve('2', inbox);
     await gone.close();
     // Its time stands still.
@@ -152,7 +152,7 @@ describe('connecting', () => {
     one.setPeers([{ id: '2', urls: [url(port)] }]);
     await world.until(() => logger.entries.some(({ message }) => message === 'a peer cannot be reached'));
     await world.serve('2', inbox, {}, port);
-    const [, own] = await world.serve('1', new Inbox(), { heardFrom: (peer) => one.heardFrom(peer) });
+    const [, own] = await world.serve('1', new Inbox(), { peerConnected: (peer) => one.peerConnected(peer) });
     world.transport('2').setPeers([{ id: '1', urls: [url(own)] }]);
     await world.until(() => events.includes('active 2'));
   });
@@ -169,12 +169,12 @@ describe('connecting', () => {
     await world.until(() => inbox.messages.length === 1);
   });
 
-  test('questions and snapshots go where the open stream goes, also after new URLs', async () => {
+  test('requests and snapshots go where the open stream goes, also after new URLs', async () => {
     const [, port] = await world.serve('2', inbox);
     const one = memberOne([port]);
     await world.until(() => one.isConnected('2'));
     one.setPeers([{ id: '2', urls: [`https://127.0.0.1:${port}`] }]);
-    expect([...(await one.ask('2', Uint8Array.of(7)))]).toEqual([7]);
+    expect([...(await one.request('2', Uint8Array.of(7)))]).toEqual([7]);
     await one.sendSnapshot(installSnapshot('1', '2'), new TestSnapshot(1));
   });
 
@@ -232,7 +232,7 @@ describe('connecting', () => {
   });
 });
 
-describe('a peer that does not answer', () => {
+describe('a peer that does not respond', () => {
   test('is pinged when there is nothing to send', async () => {
     const clock = new SteppedClock();
     const [, port] = await world.serve('2', inbox);
@@ -247,25 +247,25 @@ describe('a peer that does not answer', () => {
   test('counts as gone after a while', async () => {
     const clock = new SteppedClock();
     const streams: DuplexStream[] = [];
-    let answers = false;
+    let responses = false;
     let heard = 0;
     const port = await serveStreams((stream) => {
       streams.push(stream);
       stream.onMessage((bytes) => {
         const { number, messages } = decodePeerFrame(bytes);
         heard += messages.length;
-        if (answers) stream.write(encodePeerAck(number));
+        if (responses) stream.write(encodePeerAck(number));
       });
     });
     const one = memberOne([port], clock);
     await world.until(() => streams.length === 1);
     clock.advance(SILENCE_MS_MAX);
-    answers = true;
+    responses = true;
     // One more look at the clock, and the wait before the next attempt.
     clock.advance(CHECK_MS + RECONNECT_MS_MIN);
     await world.until(() => events.includes('active 2'));
     expect(streams).toHaveLength(2);
-    answers = false;
+    responses = false;
     one.send([heartbeat('1', '2', 1)]);
     await world.until(() => heard === 1);
     // The heartbeat's frame was quiet; the link asks when it has nothing to say.
@@ -373,10 +373,10 @@ test('few of a thousand small frames are acknowledged', async () => {
   }
   const used = 1000 * 1200;
   expect(roundTrips - asked).toBeGreaterThanOrEqual(1);
-  expect(roundTrips - asked).toBeLessThanOrEqual(used / (ASK_SHARE * BULK_UNACKED_BYTES_MAX));
+  expect(roundTrips - asked).toBeLessThanOrEqual(used / (ACK_REQUEST_SHARE * BULK_UNACKED_BYTES_MAX));
 });
 
-test('urgent messages of a turn go first', async () => {
+test('urgent messages of an event-loop iteration go first', async () => {
   const [, port] = await world.serve('2', inbox);
   const one = memberOne([port]);
   one.send([append('1', '2', 1)]);
@@ -466,7 +466,7 @@ describe('a snapshot', () => {
     expect(produced).toBeLessThan(40);
   });
 
-  test('does not count as sent if the peer answers too early', async () => {
+  test('does not count as sent if the peer responds too early', async () => {
     const port = await serveStreams((stream) => {
       stream.onMessage(() => {
         stream.write(new Uint8Array(0));
@@ -508,7 +508,7 @@ test('each reason why a peer cannot be reached is logged once in a while', async
 });
 
 describe('asking who is in the cluster', () => {
-  test('tries one member after the other, and reports every error if none answers', async () => {
+  test('tries one member after the other, and reports every error if none responds', async () => {
     const [gone, dead] = await world.serve('1', inbox);
     await gone.close();
     const [, port] = await world.serve('2', inbox);
@@ -520,7 +520,7 @@ describe('asking who is in the cluster', () => {
       /no member told .*ECONNREFUSED.*nonsense: /,
     );
     await expect(fetchMembers([], channelOpener(world.clock))).rejects.toThrow('there was none to ask');
-    // All at once: who does not answer is left out.
+    // All at once: who does not respond is left out.
     const all = [url(dead), 'nonsense', url(port), url(port)];
     expect(await fetchMembersFromAny(all, channelOpener(world.clock))).toHaveLength(2);
   });

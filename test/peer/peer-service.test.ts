@@ -1,4 +1,4 @@
-/** A member's answers to callers that are not members. */
+/** A member's responses to callers that are not members. */
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { crc32c, Status } from '../../src/base/index.ts';
@@ -60,8 +60,8 @@ async function expectServing(): Promise<void> {
   const before = inbox.messages.length;
   const stream = open('messages');
   stream.write(encodePeerFrame({ hello: HELLO, number: 7, messages: [MESSAGE] }));
-  await world.until(() => stream.answers.length > 0);
-  expect(stream.answers.map(decodePeerAck)).toEqual([7]);
+  await world.until(() => stream.responses.length > 0);
+  expect(stream.responses.map(decodePeerAck)).toEqual([7]);
   expect(inbox.messages.length).toBe(before + 1);
 }
 
@@ -71,7 +71,7 @@ async function helloFrom(clusterId: bigint): Promise<void> {
 }
 
 describe('a hello', () => {
-  const REFUSED = [
+  const REJECTED = [
     ['of another cluster', { clusterId: 0xbadn }, OTHER_CLUSTER],
     ['to another member', { to: 3n }, 'this is member 2, not 3'],
     ['of a protocol to come', { protocol: 2 }, 'peer protocol 2 is not known here, only 1'],
@@ -80,7 +80,7 @@ describe('a hello', () => {
     ['from nobody', { from: 0n }, 'a member with the ID of another'],
   ] as const;
 
-  test.each(REFUSED)('%s is refused', async (_name, change, text) => {
+  test.each(REJECTED)('%s is rejected', async (_name, change, text) => {
     const hello = { ...HELLO, ...change };
     const messages = open('messages').write(encodePeerFrame({ hello, number: 1, messages: [MESSAGE] }));
     expect(await messages.end).toEqual({ code: Status.failedPrecondition, text });
@@ -137,24 +137,24 @@ describe('a stream of messages', () => {
     ['of no kind', Uint8Array.of(8, 99, 16, 1, 24, 2), 'a Raft message of kind 99'],
   ])('with a message %s ends, and no other does', async (_name, bad, text) => {
     const other = open('messages').write(frame(MESSAGE));
-    await world.until(() => other.answers.length === 1);
+    await world.until(() => other.responses.length === 1);
     const stream = open('messages').write(frame(MESSAGE));
-    await world.until(() => stream.answers.length === 1);
+    await world.until(() => stream.responses.length === 1);
     stream.write(frame(bad));
     expect(await stream.end).toEqual({ code: Status.failedPrecondition, text });
     expect(failures).toEqual(['1']);
     other.write(frame(MESSAGE));
-    await world.until(() => other.answers.length === 2);
+    await world.until(() => other.responses.length === 2);
     expect(inbox.messages).toHaveLength(3);
   });
 
-  test('acknowledges the frames that ask for it, and no others', async () => {
+  test('acknowledges the frames that request it, and no others', async () => {
     const stream = open('messages').write(frame(MESSAGE));
     stream.write(encodePeerFrame({ number: 2, messages: [MESSAGE], quiet: true }));
     stream.write(encodePeerFrame({ number: 3, messages: [MESSAGE], quiet: true }));
     stream.write(encodePeerFrame({ number: 4, messages: [] }));
-    await world.until(() => stream.answers.length === 2);
-    expect(stream.answers.map(decodePeerAck)).toEqual([1, 4]);
+    await world.until(() => stream.responses.length === 2);
+    expect(stream.responses.map(decodePeerAck)).toEqual([1, 4]);
     expect(inbox.messages).toHaveLength(3);
   });
 
@@ -203,7 +203,7 @@ describe('a snapshot', () => {
     const stream = open('snapshot').write(FIRST_CHUNK).write(encodeSnapshotChunk({ data }));
     stream.write(encodeSnapshotChunk({ data, crc, last: true }));
     expect(await stream.end).toMatchObject({ code: Status.ok });
-    expect(stream.answers).toHaveLength(1);
+    expect(stream.responses).toHaveLength(1);
     expect(received).toBe('begun 123 123 end');
   });
 
@@ -214,7 +214,7 @@ describe('a snapshot', () => {
     expect(end.code).toBe(Status.aborted);
     expect(end.text).toMatch(/arrived with CRC \w+ instead of/);
     expect(received).toContain('arrived with CRC');
-    expect(stream.answers).toEqual([]);
+    expect(stream.responses).toEqual([]);
   });
 
   test('without its last chunk is rejected', async () => {

@@ -32,7 +32,7 @@ afterEach(async () => {
 
 const ANY: AllowedNames = { commonNames: [], hostnames: [] };
 
-/** With a certificate of `issuer`, believing in `believed`, or in the authority of all. */
+/** With a certificate of `issuer`, believing in `believed`, or in the CA of all. */
 async function credentialsOf(
   commonName: string,
   issuer?: Authority,
@@ -74,7 +74,7 @@ async function serve(allowed = ANY, own?: Credentials): Promise<string> {
   return `https://127.0.0.1:${port}`;
 }
 
-test('messages, snapshots and questions use mutual TLS', async () => {
+test('messages, snapshots and requests use mutual TLS', async () => {
   const url = await serve({ commonNames: ['one'], hostnames: [] });
   const openChannel = await opener('one', undefined, { commonNames: ['two'], hostnames: [] });
   const one = world.transport('1', { openChannel });
@@ -88,13 +88,13 @@ test('messages, snapshots and questions use mutual TLS', async () => {
   expect(refused).toEqual([]);
 });
 
-test('members that trust only their issuing authority connect', async () => {
+test('members that trust only their issuing CA connect', async () => {
   const issuer = await (await authority()).subordinate('issuer');
   const url = await serve(ANY, await credentialsOf('two', issuer, HOSTS, issuer));
   const credentials = await credentialsOf('one', issuer, HOSTS, issuer);
   const openChannel = channelOpener(new RealClock(), { credentials, allowed: ANY, verifies: true });
   expect(await fetchMembers([url], openChannel)).toEqual({ clusterId: CLUSTER_ID, members: [] });
-  // A certificate that the authority above has signed is rejected at either end.
+  // A certificate that the CA above has signed is rejected at either end.
   await expect(fetchMembers([url], await opener('three'))).rejects.toThrow('no member told');
   const other = await credentialsOf('four', undefined, HOSTS, issuer);
   await expect(

@@ -52,29 +52,32 @@ const JOINING: ServerConfig = {
   advertiseClientUrls: [],
 };
 const OTHERS = [at(1n, 'n1', 'http://a'), at(2n, 'n2', 'http://b')];
-const answer = (...members: readonly PeerMember[]): PeerMembers => ({ clusterId: 0xc1n, members });
+const response = (...members: readonly PeerMember[]): PeerMembers => ({ clusterId: 0xc1n, members });
 
 test('a joining member gets its id from the others', () => {
-  const added = answer(...OTHERS, at(3n, '', 'http://c'));
-  expect(joinedCluster(JOINING, [answer(...OTHERS), added]).identity).toMatchObject({ memberId: 3n, clusterId: 0xc1n });
+  const added = response(...OTHERS, at(3n, '', 'http://c'));
+  expect(joinedCluster(JOINING, [response(...OTHERS), added]).identity).toMatchObject({
+    memberId: 3n,
+    clusterId: 0xc1n,
+  });
   // One of them has not heard yet that 3 was removed and added again as 4.
-  const behind = answer(...OTHERS, at(3n, 'n3', 'http://c'));
-  const again = answer(...OTHERS, at(4n, '', 'http://c'));
+  const behind = response(...OTHERS, at(3n, 'n3', 'http://c'));
+  const again = response(...OTHERS, at(4n, '', 'http://c'));
   expect(joinedCluster(JOINING, [behind, again]).identity.memberId).toBe(4n);
-  expect(() => joinedCluster(JOINING, [answer(...OTHERS)])).toThrow('add it first (member add)');
+  expect(() => joinedCluster(JOINING, [response(...OTHERS)])).toThrow('add it first (member add)');
 });
 
 test('a member joins under its new id, even if a lagging member still lists an old one at its address', () => {
   const first = memberIdOf(JOINING.advertisePeerUrls, JOINING.clusterToken);
-  const behind = answer(...OTHERS, at(first, '', 'http://c'));
-  const again = answer(...OTHERS, at(4n, '', 'http://c'));
+  const behind = response(...OTHERS, at(first, '', 'http://c'));
+  const again = response(...OTHERS, at(4n, '', 'http://c'));
   expect(joinedCluster(JOINING, [behind, again]).identity.memberId).toBe(4n);
   expect(joinedCluster(JOINING, [behind]).identity.memberId).toBe(first);
 });
 
 test('a member may not join if another member knows that it has started before', () => {
-  const behind = answer(...OTHERS, at(3n, '', 'http://c'));
-  const started = answer(...OTHERS, at(3n, 'n3', 'http://c'));
+  const behind = response(...OTHERS, at(3n, '', 'http://c'));
+  const started = response(...OTHERS, at(3n, 'n3', 'http://c'));
   expect(() => joinedCluster(JOINING, [behind, started])).toThrow(
     /^member n3 \(3\) has started before, .* member remove 3, then etcdctl member add n3 /,
   );
@@ -97,12 +100,12 @@ test.each([
   ).toBe(expected);
 });
 
-/** The members are away until the server has waited this often. */
+/** The members are down until the server has waited this often. */
 function away(pauses: number): { readonly openChannel: OpenChannel; readonly pause: () => Promise<void> } {
   let left = pauses;
   const ask = async (): Promise<Uint8Array> => {
     if (left > 0) throw new Error('connection refused');
-    return encodePeerMembers(answer(...OTHERS, at(3n, '', 'http://c')));
+    return encodePeerMembers(response(...OTHERS, at(3n, '', 'http://c')));
   };
   return {
     openChannel: () => ({ ask, close: () => undefined }) as unknown as ReturnType<OpenChannel>,

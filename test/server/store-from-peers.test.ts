@@ -1,4 +1,4 @@
-/** A member that knows nobody to ask for a store. test/e2e/bad-members.test.ts has those that do. */
+/** A member that knows no peer to fetch a store from. test/e2e/bad-members.test.ts has those that do. */
 
 import { expect, test } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';

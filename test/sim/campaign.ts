@@ -1,6 +1,6 @@
 /**
- * Many seeds, in processes beside each other. Each has a limit of memory, and each simulation one of time: code that is
- * broken on purpose may run away, and must not take the machine along.
+ * Runs many seeds in parallel processes. Each process has a memory limit and each simulation a time limit, because a
+ * mutant may never stop.
  */
 
 import { type ChildProcess, fork } from 'node:child_process';
@@ -14,7 +14,7 @@ export interface CampaignOptions {
   readonly mutant?: string | undefined;
   readonly faults?: boolean;
   readonly keepsTrace?: boolean;
-  /** Told of each simulation as it ends. No further ones are begun once it returns false. */
+  /** Called for each simulation as it ends. No further ones are begun once it returns false. */
   readonly ended: (report: Report) => boolean;
 }
 
@@ -68,14 +68,14 @@ async function workThrough(
   try {
     for (let seed = next(); seed !== undefined; seed = next()) {
       worker ??= await begin(mutant);
-      const answer = await ask(worker, { seed, faults, keepsTrace });
-      if (typeof answer !== 'string') {
-        ended(answer);
+      const response = await request(worker, { seed, faults, keepsTrace });
+      if (typeof response !== 'string') {
+        ended(response);
         continue;
       }
       worker.kill('SIGKILL');
       worker = undefined;
-      ended({ seed, violation: answer, counts: {}, digest: 0, lines: [] });
+      ended({ seed, violation: response, counts: {}, digest: 0, lines: [] });
     }
   } finally {
     worker?.kill();
@@ -86,13 +86,13 @@ async function workThrough(
 async function begin(mutant: string): Promise<ChildProcess> {
   const execArgv = ['--import', 'tsx', `--max-old-space-size=${MEMORY_MB_MAX}`];
   const worker = fork(WORKER, [mutant], { execArgv, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
-  const answer = await said(worker, LOADING_MS_MAX);
-  if (answer !== LOADED) throw new Error(typeof answer === 'string' ? answer : 'a report that nobody asked for');
+  const response = await said(worker, LOADING_MS_MAX);
+  if (response !== LOADED) throw new Error(typeof response === 'string' ? response : 'a report that nobody asked for');
   return worker;
 }
 
 /** The report, or why there is none. */
-async function ask(worker: ChildProcess, task: Task): Promise<Report | string> {
+async function request(worker: ChildProcess, task: Task): Promise<Report | string> {
   worker.send(task);
   return await said(worker, SIMULATION_MS_MAX);
 }

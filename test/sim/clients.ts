@@ -1,6 +1,6 @@
 /**
- * Clients: each asks one member for one thing after the other, and remembers what it was told. Every answer is held
- * against the history, and against what had been told to anybody before the question was put:
+ * Clients. Each sends one request after the other to some member. Every response is checked against the history, and
+ * against all responses that any client had received before the request was sent:
  *
  *     put 7 ──────── ok, revision 12
  *                      get ──────────────── must be of revision 12 or later, and hold what the history holds there
@@ -13,7 +13,7 @@ import { below, type ErrorCode, type KeyRange, keyOf, type Prng, pick } from '..
 import { decodeKeyValue, type RangeOperation, type RangeResult } from '../../src/mvcc/index.ts';
 import type { Outcome } from '../../src/node/index.ts';
 import { rangeOperation } from '../support/range-operation.ts';
-import type { History, Pair } from './history.ts';
+import type { History, KeyValue } from './history.ts';
 import type { SimulatedMember } from './member.ts';
 import type { ProcessLife, Reader, Server } from './process.ts';
 import { type Change, proposalOf, type WriteRequest } from './request.ts';
@@ -21,9 +21,9 @@ import type { Settings } from './settings.ts';
 import type { Trace } from './trace.ts';
 import { ensure } from './violation.ts';
 
-export type Fate = 'open' | 'acknowledged' | 'refused' | 'unknown';
+export type Fate = 'open' | 'acknowledged' | 'rejected' | 'unknown';
 
-/** A write that was asked for. */
+/** A write that was requested. */
 interface Written {
   readonly number: number;
   readonly request: WriteRequest;
@@ -45,7 +45,7 @@ export interface ClientsOptions {
   readonly history: History;
   readonly trace: Trace;
   readonly members: () => readonly SimulatedMember[];
-  /** Servers that only answer reads. */
+  /** Servers that only serve reads. */
   readonly replicas: () => readonly Server[];
   readonly failed: (error: unknown) => void;
 }
@@ -59,12 +59,12 @@ export class Clients {
   readonly #options: ClientsOptions;
   readonly #writes: Written[] = [];
   #acknowledged: Mark = { index: 0, revision: 1 };
-  /** Reads under way, by the life that was asked. */
+  /** Reads in flight, by the life that was asked. */
   readonly #reads = new Map<ProcessLife, number>();
-  /** Answers that have come in this step. */
-  #answers: (() => void)[] = [];
+  /** Responses that have come in this step. */
+  #responses: (() => void)[] = [];
   acknowledgedWrites = 0;
-  answeredReads = 0;
+  completedReads = 0;
 
   constructor(options: ClientsOptions) {
     this.#options = options;
@@ -74,7 +74,7 @@ export class Clients {
     return this.#writes.length;
   }
 
-  /** Lets one client ask for something, somewhere. */
+  /** Lets one client request something, somewhere. */
   act(): void {
     const { prng, members, replicas } = this.#options;
     if (replicas().length > 0 && below(prng, REPLICA_ONE_IN) === 0) return this.read(pick(prng, replicas()));
@@ -97,15 +97,15 @@ export class Clients {
     serving
       .propose(proposalOf(number, request))
       .then(
-        (outcome) => void this.#answers.push(() => this.#answered(written, outcome)),
-        (error: unknown) => void this.#answers.push(() => this.#refused(written, error)),
+        (outcome) => void this.#responses.push(() => this.#responded(written, outcome)),
+        (error: unknown) => void this.#responses.push(() => this.#rejected(written, error)),
       )
       .catch(failed);
   }
 
-  /** Looks at the answers of this step, once the history knows of all that was committed in it. */
+  /** Looks at the responses of this step, once the history knows of all that was committed in it. */
   look(): void {
-    for (const answer of this.#answers.splice(0)) answer();
+    for (const check of this.#responses.splice(0)) check();
   }
 
   /** The process is gone: nobody will ever know from it. */
@@ -131,7 +131,7 @@ export class Clients {
       const effect = history.of(number);
       const what = (): string => `${describeRequest(request)} (request ${number})`;
       ensure(fate !== 'acknowledged' || effect !== undefined, () => `${what()} was acknowledged, and is gone`);
-      ensure(fate !== 'refused' || effect === undefined, () => `${what()} was refused, and is at ${effect?.index}`);
+      ensure(fate !== 'rejected' || effect === undefined, () => `${what()} was rejected, and is at ${effect?.index}`);
       if (effect === undefined) continue;
       ensure(
         effect.index > after.index && effect.revision >= after.revision,
@@ -142,7 +142,7 @@ export class Clients {
 
   // ---- Writing ----
 
-  #answered(written: Written, outcome: Outcome): void {
+  #responded(written: Written, outcome: Outcome): void {
     const { history, trace } = this.#options;
     const { number, request, life } = written;
     if (written.fate === 'unknown') return;
@@ -175,11 +175,11 @@ export class Clients {
     }
   }
 
-  #refused(written: Written, error: unknown): void {
+  #rejected(written: Written, error: unknown): void {
     if (written.fate === 'unknown') return;
     const { code, definite } = requestError(error);
     this.#options.trace.note(`${written.life.member.name} > ${written.number} ${code}${definite ? '' : ', perhaps'}`);
-    written.fate = definite ? 'refused' : 'unknown';
+    written.fate = definite ? 'rejected' : 'unknown';
   }
 
   #nowKnown({ index, revision }: Mark): void {
@@ -247,8 +247,8 @@ export class Clients {
     this.#reads.set(life, (this.#reads.get(life) ?? 0) + 1);
     void readOf(serving, operation)
       .then(
-        (result) => void this.#answers.push(() => this.#wasRead(life, operation, after, result)),
-        (error: unknown) => void this.#answers.push(() => this.#readRefused(life, operation, error)),
+        (result) => void this.#responses.push(() => this.#wasRead(life, operation, after, result)),
+        (error: unknown) => void this.#responses.push(() => this.#readRejected(life, operation, error)),
       )
       .catch(failed);
   }
@@ -269,7 +269,7 @@ export class Clients {
     if (life.isOver) return;
     this.#readEnds(life);
     const { history, trace } = this.#options;
-    this.answeredReads++;
+    this.completedReads++;
     trace.note(`${life.member.name} > ${result.count} of ${operation.range.key} at revision ${result.revision}`);
     if (!operation.serializable) {
       ensure(
@@ -284,15 +284,15 @@ export class Clients {
       this.#nowKnown({ index: 0, revision: result.revision });
     }
     const revision = operation.revision > 0 ? operation.revision : result.revision;
-    const wanted = history.pairs(operation.range, revision).map(describePair).join(' ');
-    const found = result.kvs.map((bytes) => describePair(pairOf(bytes))).join(' ');
+    const wanted = history.keyValues(operation.range, revision).map(describeKeyValue).join(' ');
+    const found = result.kvs.map((bytes) => describeKeyValue(keyValueOf(bytes))).join(' ');
     ensure(
       found === wanted,
       () => `a read at ${life.member.name} of revision ${revision} saw\n${found}\nnot\n${wanted}`,
     );
   }
 
-  #readRefused(life: ProcessLife, { revision }: RangeOperation, error: unknown): void {
+  #readRejected(life: ProcessLife, { revision }: RangeOperation, error: unknown): void {
     if (life.isOver) return;
     this.#readEnds(life);
     const { history, trace } = this.#options;
@@ -304,7 +304,7 @@ export class Clients {
     const { code } = requestError(error);
     trace.note(`${life.member.name} > read: ${code}`);
     if (code === 'compacted') {
-      ensure(revision < history.compacted, () => `revision ${revision} is refused, but not compacted`);
+      ensure(revision < history.compacted, () => `revision ${revision} is rejected, but not compacted`);
     }
   }
 }
@@ -314,13 +314,13 @@ async function readOf(node: Reader, operation: RangeOperation): Promise<RangeRes
   return await node.range(operation);
 }
 
-/** The pair in these bytes. */
-export function pairOf(bytes: Uint8Array): Pair {
+/** The key-value in these bytes. */
+export function keyValueOf(bytes: Uint8Array): KeyValue {
   const { key, value, createRevision, modRevision, version } = decodeKeyValue(bytes);
   return { key, value: keyOf(value), create: createRevision, mod: modRevision, version };
 }
 
-export function describePair({ key, value, create, mod, version }: Pair): string {
+export function describeKeyValue({ key, value, create, mod, version }: KeyValue): string {
   return `${key}=${value.replace(/\.+$/, '')} (${create} ${mod} v${version} ${value.length})`;
 }
 

@@ -48,7 +48,7 @@ export interface LifeMarks {
   applied: number;
   /**
    * A commit that its configuration does not allow, as far as that is written yet: a change may have been proposed in
-   * this very turn.
+   * this very event-loop iteration.
    */
   doubt: Doubt | undefined;
 }
@@ -83,15 +83,15 @@ export class Consensus {
    * logs match.
    */
   entered({ index, term, data }: Entry, termBefore: number | undefined): void {
-    const place = `${index}/${term}`;
-    const known = this.#entries.get(place);
+    const key = `${index}/${term}`;
+    const known = this.#entries.get(key);
     if (known === undefined) {
-      this.#entries.set(place, { data: Uint8Array.from(data), termBefore });
+      this.#entries.set(key, { data: Uint8Array.from(data), termBefore });
       return;
     }
-    ensure(equalBytes(known.data, data), () => `there are two entries ${place}, and they are not the same`);
+    ensure(equalBytes(known.data, data), () => `there are two entries ${key}, and they are not the same`);
     const follows = termBefore === undefined || known.termBefore === undefined || termBefore === known.termBefore;
-    ensure(follows, () => `entry ${place} follows one of term ${known.termBefore}, and one of term ${termBefore}`);
+    ensure(follows, () => `entry ${key} follows one of term ${known.termBefore}, and one of term ${termBefore}`);
   }
 
   /** A member lets a message go. */
@@ -118,8 +118,8 @@ export class Consensus {
     ensure(commit >= marks.commit, () => `the commit index of ${id} goes back from ${marks.commit} to ${commit}`);
     ensure(applied >= marks.applied, () => `the applied index of ${id} goes back from ${marks.applied} to ${applied}`);
     if (marks.term === 0) this.#remembersVote(look);
-    // A follower's commit index may come from messages of this turn, whose entries it has not written yet. They are
-    // checked when they are applied.
+    // A follower's commit index may come from messages of this event-loop iteration, whose entries it has not written
+    // yet. They are checked when they are applied.
     this.led(look, marks);
     if (applied > marks.applied) this.#applies(look, marks.applied);
     this.#standsWhere(look);
@@ -147,9 +147,9 @@ export class Consensus {
   }
 
   /**
-   * Before the messages of a turn leave, and before anything is applied: by now the log has taken in whatever the
-   * leader goes by. Until here it may have heard several messages, with a change of membership among them that is in
-   * nobody's log yet, and have committed by that.
+   * Before the messages of an event-loop iteration leave, and before anything is applied: by now the log has taken in
+   * whatever the leader goes by. Until here it may have heard several messages, with a change of membership among them
+   * that is in nobody's log yet, and have committed by that.
    */
   says(look: Look, marks: LifeMarks): void {
     this.led(look, marks);
@@ -159,10 +159,10 @@ export class Consensus {
   }
 
   #voted({ durable }: MemberLog, voter: string, term: number, candidate: string): void {
-    const place = `${term}/${voter}`;
-    const known = this.#votes.get(place) ?? candidate;
+    const key = `${term}/${voter}`;
+    const known = this.#votes.get(key) ?? candidate;
     ensure(known === candidate, () => `${voter} votes in term ${term} for ${known} and for ${candidate}`);
-    this.#votes.set(place, candidate);
+    this.#votes.set(key, candidate);
     ensure(
       durable.term > term || (durable.term === term && raftId(durable.vote) === candidate),
       () =>

@@ -23,8 +23,8 @@ import type { Compare, Operation } from '../../src/mvcc/index.ts';
 import { numberOf } from './request.ts';
 import { ensure } from './violation.ts';
 
-/** A pair as it was from one revision on. */
-export interface Pair {
+/** A key-value as it was from one revision on. */
+export interface KeyValue {
   readonly key: string;
   readonly value: string;
   readonly create: number;
@@ -37,8 +37,8 @@ export interface HistoryEvent {
   readonly sub: number;
   readonly key: string;
   /** Undefined for a delete. */
-  readonly pair: Pair | undefined;
-  readonly previous: Pair | undefined;
+  readonly kv: KeyValue | undefined;
+  readonly previous: KeyValue | undefined;
 }
 
 /** The effect of an entry. */
@@ -74,7 +74,7 @@ export class History {
   readonly #events: HistoryEvent[] = [];
   /** By revision: where its events begin. */
   readonly #firstEvent: number[] = [0, 0, 0];
-  readonly #now = new Map<string, Pair>();
+  readonly #now = new Map<string, KeyValue>();
   /** With the entry that granted each. */
   readonly #leases = new Map<bigint, number>();
   /** Keys that hang on one. */
@@ -82,7 +82,7 @@ export class History {
   revision = 1;
   compacted = -1;
 
-  /** Told of each lease that is revoked, and of the revision that this makes (or leaves). */
+  /** Called for each lease that is revoked, and of the revision that this makes (or leaves). */
   onRevoked: (id: bigint) => void = () => undefined;
 
   /** How many leases there are. */
@@ -114,24 +114,24 @@ export class History {
   }
 
   /** The events of revisions from `revision` on, the oldest first, as a place to read from. */
-  placeOf(revision: number): number {
+  offsetOf(revision: number): number {
     return this.#firstEvent[Math.max(revision, 2)] ?? this.#events.length;
   }
 
-  eventAt(place: number): HistoryEvent | undefined {
-    return this.#events[place];
+  eventAt(offset: number): HistoryEvent | undefined {
+    return this.#events[offset];
   }
 
-  /** The pairs of a range at a revision, in the order of their keys. */
-  pairs(range: KeyRange, revision: number): Pair[] {
-    const pairs = new Map<string, Pair>();
-    for (const { main, key, pair } of this.#events) {
+  /** The key-values of a range at a revision, in the order of their keys. */
+  keyValues(range: KeyRange, revision: number): KeyValue[] {
+    const keyValues = new Map<string, KeyValue>();
+    for (const { main, key, kv } of this.#events) {
       if (main > revision) break;
       if (!inRange(range, key)) continue;
-      if (pair === undefined) pairs.delete(key);
-      else pairs.set(key, pair);
+      if (kv === undefined) keyValues.delete(key);
+      else keyValues.set(key, kv);
     }
-    return [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+    return [...keyValues.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
   commit({ index, term, type, data }: Entry): void {
@@ -209,9 +209,9 @@ export class History {
     if (lease === 0n) this.#leaseOf.delete(key);
     else this.#leaseOf.set(key, lease);
     const previous = this.#now.get(key);
-    const pair = { key, value, create: previous?.create ?? main, mod: main, version: (previous?.version ?? 0) + 1 };
-    this.#add(main, key, pair, previous);
-    this.#now.set(key, pair);
+    const kv = { key, value, create: previous?.create ?? main, mod: main, version: (previous?.version ?? 0) + 1 };
+    this.#add(main, key, kv, previous);
+    this.#now.set(key, kv);
   }
 
   #delete(main: number, range: KeyRange): number {
@@ -224,15 +224,15 @@ export class History {
     return keys.length;
   }
 
-  #add(main: number, key: string, pair: Pair | undefined, previous: Pair | undefined): void {
-    const sub = this.#events.length - this.placeOf(main);
-    this.#events.push({ main, sub, key, pair, previous });
+  #add(main: number, key: string, kv: KeyValue | undefined, previous: KeyValue | undefined): void {
+    const sub = this.#events.length - this.offsetOf(main);
+    this.#events.push({ main, sub, key, kv, previous });
   }
 
   #holds({ range, result, operand }: Compare): boolean {
     ensure(operand.target === 'version' || operand.target === 'mod', () => `a comparison with ${operand.target}`);
-    const pair = this.#now.get(range.key);
-    const actual = (operand.target === 'version' ? pair?.version : pair?.mod) ?? 0;
+    const kv = this.#now.get(range.key);
+    const actual = (operand.target === 'version' ? kv?.version : kv?.mod) ?? 0;
     if (result === 'equal') return actual === operand.number;
     return result === 'greater' ? actual > operand.number : actual < operand.number;
   }

@@ -8,7 +8,7 @@
 import { below, type Prng } from '../../src/base/index.ts';
 import { type PeerMembers, type RejoinRequest, raftId } from '../../src/codec/index.ts';
 import type { Start } from '../../src/node/index.ts';
-import { ASK_MS_MAX } from '../../src/peer/index.ts';
+import { MEMBERS_MS_MAX } from '../../src/peer/index.ts';
 import { ProcessClock } from './clock.ts';
 import { type Birth, CLUSTER_ID, type SimulatedMember, type Supervisor, type Surroundings } from './member.ts';
 
@@ -160,7 +160,7 @@ export class SimulatedHost implements Supervisor {
     const { around, hosts } = this.#options;
     const target = hosts().find((host) => host.peerUrls[0] === urls[0]);
     return new Promise((resolve, reject) => {
-      const timer = process.clock.after(ASK_MS_MAX, () => reject(new Error(`no response from ${urls.join()}`)));
+      const timer = process.clock.after(MEMBERS_MS_MAX, () => reject(new Error(`no response from ${urls.join()}`)));
       if (target === undefined) return;
       const send = (from: SimulatedHost, to: SimulatedHost, arrive: () => void): void =>
         around.network.deliver(from.member.raftId, to.member.raftId, arrive);

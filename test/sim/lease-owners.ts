@@ -4,7 +4,7 @@
  *
  *     grant 7 (2 s) at 100 ──── ok          7 must live until 2100
  *              keep 7 at 900 ──────── 2 s   7 must live until 2900, whoever leads by then, even if the process slept
- *                       keep 7 at 1500 ...  no answer: nothing is promised
+ *                       keep 7 at 1500 ...  no response: nothing is promised
  *     the log revokes 7 at 3100             after 2900, which is right
  *
  * The history computes what the end of a lease does to its keys, and every member is compared with that. At the end no
@@ -44,7 +44,7 @@ export interface LeaseOwnersOptions {
 const OWNED_MAX = 4;
 const TTL_SECONDS_MAX = 3;
 const KEPT_MS_MAX = 6000;
-/** Keepalives and puts without an answer. A stopped member never answers its own. */
+/** Keepalives and puts without a response. A stopped member never completes its own. */
 const OPEN_MAX = 64;
 
 export class LeaseOwners {
@@ -78,7 +78,7 @@ export class LeaseOwners {
     else this.#keep(member, pick(prng, alive));
   }
 
-  /** The process is gone, and answers nobody. */
+  /** The process is gone, and serves nobody. */
   forget(life: Life): void {
     this.#open.delete(life);
   }
@@ -91,7 +91,7 @@ export class LeaseOwners {
     const ttl = 1 + below(prng, TTL_SECONDS_MAX);
     const owned = { id, ttl, livesUntil: 0, isGone: false, forgottenAt: clock.now() + below(prng, KEPT_MS_MAX) };
     this.#owned.set(id, owned);
-    this.#ask(
+    this.#request(
       member,
       `grant ${id}`,
       async (node) => {
@@ -104,21 +104,21 @@ export class LeaseOwners {
   }
 
   #keep(member: SimulatedMember, owned: Owned): void {
-    this.#ask(member, `keep ${owned.id}`, async (node) => (await node.leases.renew([owned.id]))[0] ?? 0, owned);
+    this.#request(member, `keep ${owned.id}`, async (node) => (await node.leases.renew([owned.id]))[0] ?? 0, owned);
   }
 
   #put(member: SimulatedMember, { id }: Owned): void {
     const key = `lease/${id}/${below(this.#options.prng, 3)}`;
     const fields = { key: bytesOf(key), value: bytesOf('v'), lease: Number(id) };
     const request = pb.PutRequest.encode(pb.PutRequest.fromObject(fields)).finish();
-    this.#ask(member, `put ${key}`, async (node) => {
+    this.#request(member, `put ${key}`, async (node) => {
       await node.propose({ kind: 'put', request });
       return 0;
     });
   }
 
-  /** An answer with a TTL above 0 promises that the lease lives for that time, counted from the question. */
-  #ask(
+  /** A response with a TTL above 0 promises that the lease lives for that time, counted from the request. */
+  #request(
     member: SimulatedMember,
     what: string,
     act: (node: NonNullable<SimulatedMember['serving']>) => Promise<number>,
@@ -129,12 +129,12 @@ export class LeaseOwners {
     const open = life === undefined ? OPEN_MAX : (this.#open.get(life) ?? 0);
     if (life === undefined || serving === undefined || open >= OPEN_MAX) return;
     this.#open.set(life, open + 1);
-    const askedAt = clock.now();
+    const sentAt = clock.now();
     trace.note(`${member.name} < ${what}`);
     act(serving)
       .then(
         (ttl) => {
-          if (ttl > 0 && owned !== undefined) this.#promised(owned, askedAt + 1000 * ttl, life);
+          if (ttl > 0 && owned !== undefined) this.#promised(owned, sentAt + 1000 * ttl, life);
         },
         (error: unknown) => {
           ensure(error instanceof Error && error.name === 'RequestError', () => `${what}: ${String(error)}`);

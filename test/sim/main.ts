@@ -2,7 +2,7 @@
  * npm run sim -- --seed N | --seeds A..B | --minutes M | --mutants all    [--mutant NAME] [--trace] [--no-faults]
  *
  *     --seed N        one simulation, and how it went
- *     --seeds A..B    those of A to B, on all processors
+ *     --seeds A..B    those of A to B, on all cores
  *     --minutes M     fresh ones for so long, from a seed that is printed
  *     --mutant NAME   of code that is broken on purpose (mutants.ts)
  *     --mutants NAME,NAME | all    whether each of these is still found, by which seed, and what was seen

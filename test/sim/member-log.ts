@@ -101,8 +101,8 @@ export class MemberLog {
   readonly #entered: (entry: Entry, termBefore: number | undefined) => void;
 
   /**
-   * `failed` hears of what must not be and is noticed where nobody could catch it; `entered` of each entry, and of the
-   * term of the one before.
+   * `failed` is notified of what must not be and is noticed where nobody could catch it; `entered` of each entry, and
+   * of the term of the one before.
    */
   constructor(failed: (error: unknown) => void, entered: (entry: Entry, termBefore: number | undefined) => void) {
     this.#failed = failed;
@@ -124,7 +124,7 @@ export class MemberLog {
 
   #call(call: Call, done: Promise<void>): Promise<void> {
     this.appended.apply(call);
-    if (call.kind === 'append') this.#tellOf(call.entries);
+    if (call.kind === 'append') this.#report(call.entries);
     this.#underWay.push(call);
     // Registered first: whoever waits for the same promise finds it done.
     const finished = (): void => {
@@ -137,7 +137,7 @@ export class MemberLog {
     return done;
   }
 
-  #tellOf(entries: readonly Entry[]): void {
+  #report(entries: readonly Entry[]): void {
     try {
       for (const entry of entries) this.#entered(entry, this.appended.termAt(entry.index - 1));
     } catch (error) {
@@ -159,7 +159,7 @@ export class MemberLog {
     ensure(fits, () => `the log was found as ${describe(found)}; it was ${tried.join(', or ')}`);
     this.appended = found;
     // The data of the entries must be the same, too.
-    this.#tellOf(found.entries);
+    this.#report(found.entries);
     this.durable = found.copy();
     this.#underWay = [];
   }

@@ -41,7 +41,7 @@ const CALM: DiskMood = {
   storeIsFull: false,
 };
 
-/** The member's surroundings: network, clocks, and the checkers that hear of it. */
+/** The member's surroundings: network, clocks, and the checkers that observe it. */
 export interface Surroundings {
   readonly code: SimulatedCode;
   readonly clock: SimulatedClock;
@@ -50,7 +50,7 @@ export interface Surroundings {
   readonly trace: Trace;
   /** A process of this member has done something. */
   readonly stepped: (member: SimulatedMember) => void;
-  /** It is about to send what a turn has brought, if anything. */
+  /** It is about to send what an event-loop iteration has brought, if anything. */
   readonly says: (member: SimulatedMember) => void;
   readonly sent: (member: SimulatedMember, message: Message) => void;
   /** An entry is in somebody's log, behind one of this term. */
@@ -91,8 +91,8 @@ export class Life {
   isStopping = false;
   /** A fault has been armed that may end it. */
   isExcused = false;
-  /** Its store cannot be written: it takes no writes until it is started anew. */
-  refusesWrites = false;
+  /** Its store cannot be written: it takes no writes until it is started again. */
+  rejectsWrites = false;
   /** The message that is its last one. */
   diesAfter: { readonly kind: Message['kind']; readonly isBack: boolean } | undefined;
   /** The last entry of the newest snapshot that has come. */
@@ -136,7 +136,7 @@ export class SimulatedMember {
   lives = 0;
   /** Sent to it. */
   snapshots = 0;
-  /** Somebody has asked for its removal. */
+  /** Somebody has requested its removal. */
   isToGo = false;
   /** It has been taken out of the cluster. */
   isRemoved = false;
@@ -366,7 +366,7 @@ export class SimulatedMember {
       mood: this.mood,
       failed: (what: 'sync' | 'batch') => {
         life.isExcused = true;
-        if (what === 'batch') life.refusesWrites = true;
+        if (what === 'batch') life.rejectsWrites = true;
       },
     };
     const directory = await this.#around.code.openDataDirectory({
@@ -408,7 +408,7 @@ export class SimulatedMember {
         this.#around.stepped(this);
         return end.receiveSnapshot(message, chunks);
       },
-      answer: (question) => this.#responds(life, () => end.answer(question)),
+      respond: (body) => this.#responds(life, () => end.respond(body)),
     });
     life.transport = transport;
     life.endpoint = end;
@@ -425,14 +425,14 @@ export class SimulatedMember {
           return transport.sendSnapshot(message, snapshot);
         },
         isConnected: (peer) => transport.isConnected(peer),
-        ask: (to, question) => transport.ask(to, question),
+        request: (to, body) => transport.request(to, body),
         close: () => transport.close(),
       },
       close: () => transport.close(),
     });
   }
 
-  /** A process that is paused hears it when it goes on. */
+  /** A process that is paused hears it when it continues. */
   #hears(life: Life, hear: () => void): void {
     if (life.isOver) return;
     this.#around.stepped(this);
@@ -501,7 +501,7 @@ export class SimulatedMember {
 
   #leave(how: string, error?: Error): void {
     this.#end(how, error);
-    // The last turn may still try to write. It must not reach the disk that the next process uses.
+    // The last event-loop iteration may still try to write. It must not reach the disk that the next process uses.
     this.#disk = this.#disk.kill();
   }
 

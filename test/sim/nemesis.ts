@@ -65,8 +65,8 @@ export class Nemesis {
   }
 
   /**
-   * The member loses its disk, those who were led with it lose power, and who was cut off is back. False: it must not
-   * lose it any more.
+   * The member loses its disk, those who were led with it lose power, and who was partitioned is back. False: it must
+   * not lose it any more.
    */
   empty(target: SimulatedMember): boolean {
     const { operator } = this.#options;
@@ -94,8 +94,8 @@ export class Nemesis {
       });
       member.setFreeBytes(Number.POSITIVE_INFINITY);
       if (member.isPaused) member.resume();
-      // As its log asks for.
-      if (member.life?.refusesWrites === true) member.kill();
+      // As its log requests.
+      if (member.life?.rejectsWrites === true) member.kill();
     }
     this.restartDown();
   }

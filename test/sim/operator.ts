@@ -26,8 +26,8 @@ export interface OperatorOptions {
 export class Operator {
   readonly #options: OperatorOptions;
   #created: number;
-  /** Changes asked for and not answered. */
-  #asked = 0;
+  /** Changes requested and not answered. */
+  #pending = 0;
 
   constructor(options: OperatorOptions, created: number) {
     this.#options = options;
@@ -38,21 +38,21 @@ export class Operator {
     const leader = this.#leader();
     const target = this.#some((member) => member !== leader);
     if (leader === undefined || target === undefined) return;
-    this.#ask(leader, `leadership to ${target.name}`, (changes) => changes.moveLeader(target.id));
+    this.#request(leader, `leadership to ${target.name}`, (changes) => changes.moveLeader(target.id));
   }
 
   addMember(): void {
     const { prng, members, create } = this.#options;
-    const asked = this.#some((member) => member.serving !== undefined);
+    const contact = this.#some((member) => member.serving !== undefined);
     const there = members().filter(({ isRemoved }) => !isRemoved);
     const isFull = there.length >= MEMBERS_MAX || there.some(({ isEmptied }) => isEmptied);
-    if (asked?.serving === undefined || isFull || this.#asked > 0) return;
-    const { serving } = asked;
+    if (contact?.serving === undefined || isFull || this.#pending > 0) return;
+    const { serving } = contact;
     const name = `m${++this.#created}`;
     const isLearner = pick(prng, [true, true, false]);
-    this.#ask(asked, `${isLearner ? 'learner' : 'member'} ${name} is to be added`, async (changes) => {
+    this.#request(contact, `${isLearner ? 'learner' : 'member'} ${name} is to be added`, async (changes) => {
       const { id } = await changes.add([`http://${name}:2380`], isLearner);
-      // The answer may come later than what it brought about was noticed.
+      // The response may come later than what it brought about was noticed.
       if (this.#options.members().some((member) => member.id === id)) return;
       const peers = serving.members().map((member) => ({ id: raftId(member.id), urls: member.peerUrls }));
       create({ id, firstMembers: [], peers }, name).start();
@@ -63,7 +63,7 @@ export class Operator {
     const leader = this.#leader();
     const learner = this.#some((member) => member.life?.node?.isLearner === true);
     if (leader === undefined || learner === undefined) return;
-    this.#ask(leader, `${learner.name} is to be promoted`, (changes) => changes.promote(learner.id));
+    this.#request(leader, `${learner.name} is to be promoted`, (changes) => changes.promote(learner.id));
   }
 
   /**
@@ -79,7 +79,7 @@ export class Operator {
     const isVoter = ({ log, raftId }: SimulatedMember): boolean => log.durable.configuration.voters.includes(raftId);
     return (
       target.life !== undefined &&
-      this.#asked === 0 &&
+      this.#pending === 0 &&
       others.length >= 2 &&
       configurations.size === 1 &&
       others.every((other) => knows(other) && isVoter(other))
@@ -100,9 +100,9 @@ export class Operator {
     const emptied = this.#options.members().find(({ isEmptied, isRemoved }) => isEmptied && !isRemoved);
     const leader = this.#leader();
     if (emptied === undefined) return false;
-    if (leader === undefined || this.#asked > 0) return true;
+    if (leader === undefined || this.#pending > 0) return true;
     emptied.isToGo = true;
-    this.#ask(leader, `${emptied.name}, which has lost its data, is to be removed`, async (changes) => {
+    this.#request(leader, `${emptied.name}, which has lost its data, is to be removed`, async (changes) => {
       await changes.remove(emptied.id);
       this.#endSoon(emptied);
     });
@@ -111,17 +111,17 @@ export class Operator {
 
   removeMember(): void {
     if (this.#replaceEmptied()) return;
-    const asked = this.#some((member) => member.serving !== undefined);
+    const contact = this.#some((member) => member.serving !== undefined);
     const target = this.#some(() => true);
-    if (asked === undefined || target === undefined || this.#asked > 0) return;
+    if (contact === undefined || target === undefined || this.#pending > 0) return;
     target.isToGo = true;
-    this.#ask(asked, `${target.name} is to be removed`, async (changes) => {
+    this.#request(contact, `${target.name} is to be removed`, async (changes) => {
       await changes.remove(target.id);
       this.#endSoon(target);
     });
   }
 
-  /** The process of a member that was removed must end by itself, however long it was away. */
+  /** The process of a member that was removed must end by itself, however long it was down. */
   #endSoon(member: SimulatedMember): void {
     if (!this.#isOut(member)) {
       this.#options.clock.after(LOOK_MS, () => this.#endSoon(member));
@@ -140,12 +140,12 @@ export class Operator {
   }
 
   /**
-   * Brings the processes into line with what the cluster says of itself: a change whose answer was lost may have been
+   * Brings the processes into line with what the cluster says of itself: a change whose response was lost may have been
    * made. `asked` must know of everything that is committed.
    */
-  reconcile(asked: SimulatedMember): void {
+  reconcile(contact: SimulatedMember): void {
     const { members } = this.#options;
-    const known = asked.serving?.members() ?? [];
+    const known = contact.serving?.members() ?? [];
     if (known.length === 0) return;
     this.#replaceEmptied();
     for (const member of members()) {
@@ -187,26 +187,26 @@ export class Operator {
     return those.length === 0 ? undefined : pick(this.#options.prng, those);
   }
 
-  #ask(asked: SimulatedMember, what: string, change: (changes: MembershipChanges) => Promise<void>): void {
+  #request(contact: SimulatedMember, what: string, change: (changes: MembershipChanges) => Promise<void>): void {
     const { trace, failed } = this.#options;
-    const { life } = asked;
-    const changes = asked.serving?.changes;
+    const { life } = contact;
+    const changes = contact.serving?.changes;
     if (changes === undefined || life === undefined) return;
-    trace.note(`${asked.name} < ${what}`);
-    this.#asked++;
+    trace.note(`${contact.name} < ${what}`);
+    this.#pending++;
     let isOpen = true;
     const close = (): void => {
-      if (isOpen) this.#asked--;
+      if (isOpen) this.#pending--;
       isOpen = false;
     };
-    // A process that ends answers nobody.
+    // A process that ends serves nobody.
     life.onEnd(close);
     change(changes)
       .then(
-        () => trace.note(`${asked.name} > done: ${what}`),
+        () => trace.note(`${contact.name} > done: ${what}`),
         (error: unknown) => {
           if (!(error instanceof Error) || error.name !== 'RequestError') throw error;
-          trace.note(`${asked.name} > ${what}: ${error.message}`);
+          trace.note(`${contact.name} > ${what}: ${error.message}`);
         },
       )
       .catch(failed)

@@ -3,7 +3,7 @@
 import type { Member } from '../../src/node/index.ts';
 import type { WatchableStore } from '../../src/watch/index.ts';
 
-/** Answers reads and watches. */
+/** Serves reads and watches. */
 export interface Reader extends Pick<Member, 'memberId' | 'isLearner' | 'readIndex' | 'range'> {
   readonly watchable: WatchableStore;
 }

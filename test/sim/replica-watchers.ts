@@ -206,8 +206,8 @@ export class ReplicaWatchers {
       ),
     );
     const last = Number(events.at(-1)?.kv?.mod_revision);
-    const wanted = this.#due(watcher, last).map(({ main, key, pair, previous }) =>
-      text(main, key, pair?.version ?? 0, pair?.create === main ? 0 : (previous?.mod ?? 0)),
+    const wanted = this.#due(watcher, last).map(({ main, key, kv, previous }) =>
+      text(main, key, kv?.version ?? 0, kv?.create === main ? 0 : (previous?.mod ?? 0)),
     );
     trace.note(`replica watcher ${watcher.number} receives ${events.length} events up to ${last}`);
     ensure(
@@ -221,7 +221,7 @@ export class ReplicaWatchers {
   #due({ range, cursor }: Watcher, upTo: number): HistoryEvent[] {
     const { history } = this.#options;
     const due: HistoryEvent[] = [];
-    for (let at = history.placeOf(cursor); ; at++) {
+    for (let at = history.offsetOf(cursor); ; at++) {
       const event = history.eventAt(at);
       if (event === undefined || event.main > upTo) return due;
       if (event.main >= cursor && inRange(range, event.key)) due.push(event);

@@ -1,7 +1,4 @@
-/**
- * Requests as clients send them, each with a number of its own in a field that no one knows and everyone passes over:
- * by it an entry of the log is recognised, whatever it asks.
- */
+/** Client requests. Each carries its own number in an unknown field, by which its log entry is recognized. */
 
 import { type Bytes, bytesOf, KEY_INFINITY, type KeyRange, unreachable } from '../../src/base/index.ts';
 import { type InternalKind, ProtoReader } from '../../src/codec/index.ts';

@@ -13,7 +13,7 @@ const [FIXED = 0, FRESH = 0] = (process.env['WATCHRAFT_SIM_SEEDS'] ?? (process.e
   .split(',')
   .map(Number);
 
-/** For all seeds of one test; they take half a second each, on as many processors as there are. */
+/** For all seeds of one test; they take half a second each, on as many cores as there are. */
 const TIMEOUT_MS = 600_000;
 
 async function failuresOf(seeds: readonly number[]): Promise<string[]> {

@@ -4,7 +4,7 @@
  *
  *     one step   the clock fires one timer: a tick, a message, the end of a sync, an action of a client or the nemesis
  *                everything that follows runs to its end, promises included
- *                consensus.ts checks the members that did something, clients.ts compares the answers with the history
+ *                consensus.ts checks the members that did something, clients.ts compares the responses with the history
  *
  * At the end everything is healed. Then all members must reach the same state, every watcher must reach the end of the
  * history, and nothing that was acknowledged may be missing.
@@ -59,7 +59,7 @@ const WATCHERS_EVERY_MS = 30;
 const LEASES_EVERY_MS = 60;
 const HASH_EVERY_MS = 500;
 const BACKUP_EVERY_MS = 1500;
-/** Between two attempts to empty a disk, and from when one member is cut off until another one's is emptied. */
+/** Between two attempts to empty a disk, and from when one member is partitioned until another one's is emptied. */
 const EMPTYING_MS = 237.25;
 
 /** Lets run whatever can run without the clock: an immediate comes when no promise is left to be looked at. */
@@ -296,11 +296,11 @@ export class Simulation {
       const result = await hashing;
       if (result === undefined) return;
       const { hash, compactRevision, hashRevision } = result;
-      const place = `${hashRevision}/${compactRevision}`;
-      const known = this.#hashes.get(place) ?? hash;
-      if (this.#hashes.has(place)) this.#hashesCompared++;
-      this.#hashes.set(place, known);
-      ensure(hash === known, () => `at revision ${place} the hash of ${node.memberId} is ${hash}, of another ${known}`);
+      const key = `${hashRevision}/${compactRevision}`;
+      const known = this.#hashes.get(key) ?? hash;
+      if (this.#hashes.has(key)) this.#hashesCompared++;
+      this.#hashes.set(key, known);
+      ensure(hash === known, () => `at revision ${key} the hash of ${node.memberId} is ${hash}, of another ${known}`);
     } catch (error) {
       // The hash reads the table, which lacks the newest records while it cannot be written.
       if (error instanceof RequestError && ['noSpace', 'logFailed', 'stopped'].includes(error.code)) return;
@@ -420,7 +420,7 @@ export class Simulation {
       lives: this.#members.reduce((sum, { lives }) => sum + lives, 0),
       writes: this.#clients.writes,
       acknowledged: this.#clients.acknowledgedWrites,
-      reads: this.#clients.answeredReads,
+      reads: this.#clients.completedReads,
       events: this.#watchers.events,
       cancels: this.#watchers.cancels,
       resumed: this.#watchers.resumed,

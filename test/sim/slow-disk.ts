@@ -23,7 +23,7 @@ export interface DiskMood {
   flushFails: boolean;
   /** Every batch of the store fails. */
   batchesFail: boolean;
-  /** The disk has no room for batches of the store. */
+  /** The disk has no space for batches of the store. */
   storeIsFull: boolean;
   /** Makes a compacted record come back at a later start; undefined for a disk that does not. */
   stray?: StrayRecord;
@@ -70,7 +70,7 @@ function noSpace(): Error {
   return Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
 }
 
-/** For what takes no time: a process that has ended in the middle of a turn goes no further. */
+/** For what takes no time: a process that has ended in the middle of an event-loop iteration goes no further. */
 function stillAlive({ clock }: SlowDiskOptions): Promise<void> {
   return clock.isAlive ? Promise.resolve() : new Promise(() => undefined);
 }

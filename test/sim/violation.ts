@@ -1,4 +1,4 @@
-/** Something that must not be. The simulation ends with it. */
+/** A broken invariant. It ends the simulation. */
 
 export class Violation extends Error {
   override readonly name = 'Violation';

@@ -1,36 +1,37 @@
 /**
  * Clients that watch: streams on every member, with watchers on keys and ranges, from now, from long ago, from the
- * future; some read at once, some slowly, some not at all for a while. When a member goes, its watchers go on at
+ * future; some read at once, some slowly, some not at all for a while. When a member goes, its watchers continue at
  * another, from where they are:
  *
- *     watcher 3 of k1..k5, at m2: told 7.0, 9.0, 9.1, bookmark 11      m2 crashes      at m1 from 12 on: 12.0 ...
+ *     watcher 3 of k1..k5, at m2: got 7.0, 9.0, 9.1, progress 11      m2 crashes      at m1 from 12 on: 12.0 ...
  *
  * Each event that comes must be the next one that the history holds for the range: none lost, none twice, none out of
- * order, all of a revision together. A bookmark must not promise what has not been told. A compaction cancels once.
+ * order, all of a revision together. A progress notification must not cover events that were not delivered. A
+ * compaction cancels once.
  */
 
 import { below, inRange, type KeyRange, type Prng, pick } from '../../src/base/index.ts';
 import { AUTO_WATCH_ID, type SharedEvent, type WatchStream } from '../../src/watch/index.ts';
 import type { SimulatedClock } from '../support/simulated-clock.ts';
 import { type TakenResponse, takeResponse } from '../support/take-response.ts';
-import { describePair, pairOf } from './clients.ts';
+import { describeKeyValue, keyValueOf } from './clients.ts';
 import type { History, HistoryEvent } from './history.ts';
 import type { ProcessLife, Reader, Server } from './process.ts';
 import type { Settings } from './settings.ts';
 import type { Trace } from './trace.ts';
 import { ensure } from './violation.ts';
 
-/** A watcher's range, and how far it has been told. */
+/** A watcher's range, and its progress. */
 interface Watching {
   readonly number: number;
   readonly range: KeyRange;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
-  /** The next revision that it may be told of. */
+  /** The next revision that it may be notified of. */
   cursor: number;
   /** Where in the history that is, or before. */
-  place: number;
+  offset: number;
   /** The stream that it is on; undefined while it is looking for a member. */
   stream: Stream | undefined;
   events: number;
@@ -46,7 +47,7 @@ interface Stream {
   /** Between two responses that it reads; 0: all at once. */
   paceMs: number;
   isReading: boolean;
-  /** Bookmarks for the whole stream that were asked for and not given. */
+  /** Progress notifications for the whole stream that were requested and not given. */
   progressAwaited: boolean;
 }
 
@@ -115,7 +116,7 @@ export class Watchers {
     for (const stream of this.#streams) this.#resumeAll(stream);
   }
 
-  /** Whether everybody has been told everything, and the gauges have come back to nothing. */
+  /** Whether all events are delivered, and the gauges have come back to nothing. */
   isQuiet(nodes: readonly Reader[]): boolean {
     const { history } = this.#options;
     for (const { watchable } of nodes) {
@@ -207,7 +208,7 @@ export class Watchers {
       noDelete: below(prng, 8) === 0,
       prevKv: below(prng, 2) === 0,
       cursor: cursor[start],
-      place: 0,
+      offset: 0,
       stream: undefined,
       events: 0,
       cancels: 0,
@@ -235,9 +236,9 @@ export class Watchers {
     const options = { noPut, noDelete, prevKv, fragment: false };
     const before = stream.stream.rev();
     const result = stream.stream.watch({ id, range, startRev: cursor, options });
-    ensure(result.ok, () => `watcher ${watching.number} is refused: ${JSON.stringify(result)}`);
+    ensure(result.ok, () => `watcher ${watching.number} is rejected: ${JSON.stringify(result)}`);
     if (cursor === 0) watching.cursor = before + 1;
-    watching.place = history.placeOf(watching.cursor);
+    watching.offset = history.offsetOf(watching.cursor);
     watching.stream = stream;
     if (watching.events > 0) this.resumed++;
     stream.watching.set(result.id, watching);
@@ -289,7 +290,7 @@ export class Watchers {
     this.#options.trace.note(`stream ${stream.number} reads every ${stream.paceMs} ms`);
   }
 
-  // ---- What they are told ----
+  // ---- What they receive ----
 
   /** The send loop of the stream: it reads when it is told that there is something, until there is nothing. */
   #readLater(stream: Stream): void {
@@ -332,10 +333,10 @@ export class Watchers {
     ensure(watching !== undefined, () => `stream ${stream.number} hears of ${watchId}, which it does not watch`);
     if (kind === 'progress') this.#promised(watching, revision);
     else if (kind === 'compacted') this.#compacted(stream, watchId, watching, response);
-    else this.#told(watching, response);
+    else this.#received(watching, response);
   }
 
-  /** Everything up to `revision` has been told. */
+  /** Everything up to `revision` has been delivered. */
   #promised(watching: Watching, revision: number): void {
     const missing = this.#next(watching, revision);
     ensure(
@@ -360,20 +361,20 @@ export class Watchers {
     watching.cursor = compactRevision;
   }
 
-  #told(watching: Watching, { events }: TakenResponse): void {
+  #received(watching: Watching, { events }: TakenResponse): void {
     const { trace } = this.#options;
     trace.note(
       () => `watcher ${watching.number} is told ${events.map(({ event }) => `${event.main}.${event.sub}`).join(' ')}`,
       `told ${watching.number} ${events.length}`,
     );
     let last = 0;
-    for (const event of events) last = this.#toldOf(watching, event).main;
+    for (const event of events) last = this.#receivedEvent(watching, event).main;
     watching.cursor = last + 1;
     const rest = this.#next(watching, last, last);
     ensure(rest === undefined, () => `watcher ${watching.number} is told of revision ${last} without ${rest?.sub}`);
   }
 
-  #toldOf(watching: Watching, shared: SharedEvent): HistoryEvent {
+  #receivedEvent(watching: Watching, shared: SharedEvent): HistoryEvent {
     const { event } = shared;
     const name = `${event.main}.${event.sub}`;
     const wanted = this.#next(watching, Number.POSITIVE_INFINITY);
@@ -381,22 +382,22 @@ export class Watchers {
       wanted !== undefined && wanted.main === event.main && wanted.sub === event.sub,
       () => `watcher ${watching.number} is told of ${name}; ${wanted?.main ?? 'nothing'}.${wanted?.sub ?? ''} is next`,
     );
-    const { pair, previous, key } = wanted;
+    const { kv, previous, key } = wanted;
     ensure(event.key === key, () => `event ${name} is one of ${event.key}, not ${key}`);
-    ensure(event.type === (pair === undefined ? 'delete' : 'put'), () => `event ${name} is a ${event.type}`);
-    const found = pairOf(event.kv);
-    const right = pair ?? { key, value: '', create: 0, mod: event.main, version: 0 };
-    ensure(describePair(found) === describePair(right), () => `event ${name}: ${describePair(found)}`);
-    if (watching.prevKv) this.#checkPrevious(shared, previous === undefined ? '' : describePair(previous));
-    watching.place++;
+    ensure(event.type === (kv === undefined ? 'delete' : 'put'), () => `event ${name} is a ${event.type}`);
+    const found = keyValueOf(event.kv);
+    const right = kv ?? { key, value: '', create: 0, mod: event.main, version: 0 };
+    ensure(describeKeyValue(found) === describeKeyValue(right), () => `event ${name}: ${describeKeyValue(found)}`);
+    if (watching.prevKv) this.#checkPrevious(shared, previous === undefined ? '' : describeKeyValue(previous));
+    watching.offset++;
     watching.events++;
     this.events++;
     return wanted;
   }
 
-  /** A pair may be missing if it was compacted. If it is there it must be right. */
+  /** A key-value may be missing if it was compacted. If it is there it must be right. */
   #checkPrevious({ event, previous }: SharedEvent, wanted: string): void {
-    const found = previous === undefined ? '' : describePair(pairOf(previous));
+    const found = previous === undefined ? '' : describeKeyValue(keyValueOf(previous));
     const mayBeGone = event.main - 1 < this.#options.history.compacted;
     ensure(
       found === wanted || (found === '' && mayBeGone),
@@ -405,18 +406,19 @@ export class Watchers {
   }
 
   /**
-   * The next event that the watcher must be told of, up to a revision; from its cursor on, or from another revision.
+   * The next event that the watcher must be notified of, up to a revision; from its cursor on, or from another
+   * revision.
    */
   #next(watching: Watching, upTo: number, from: number = watching.cursor): HistoryEvent | undefined {
     const { history } = this.#options;
     for (;;) {
-      const event = history.eventAt(watching.place);
+      const event = history.eventAt(watching.offset);
       if (event === undefined || event.main > upTo) return undefined;
-      const isPut = event.pair !== undefined;
+      const isPut = event.kv !== undefined;
       const isWanted =
         event.main >= from && inRange(watching.range, event.key) && !(isPut ? watching.noPut : watching.noDelete);
       if (isWanted) return event;
-      watching.place++;
+      watching.offset++;
     }
   }
 

@@ -1,5 +1,5 @@
 /**
- * A process that simulates: it is sent seeds, one at a time, and answers each with how it went (campaign.ts). Its
+ * A process that simulates: it is sent seeds, one at a time, and reports the outcome of each (campaign.ts). Its
  * argument names a mutant.
  */
 

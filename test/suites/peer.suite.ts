@@ -50,9 +50,9 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
   };
 
   describe(`${name}: questions`, () => {
-    const asked = async (question: Promise<Uint8Array>): Promise<string> => {
+    const asked = async (body: Promise<Uint8Array>): Promise<string> => {
       let text: string | undefined;
-      question.then(
+      body.then(
         (answer) => void (text = Buffer.from(answer).toString()),
         (error: unknown) => void (text = String(error)),
       );
@@ -60,25 +60,25 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
       return text ?? '';
     };
 
-    test('are answered, each with its own answer', async () => {
+    test('are answered, each with its own response', async () => {
       const [one, two] = await pair(world);
-      two.inbox.answerTo = async (question) => Buffer.from(`${Buffer.from(question).toString()}!`);
-      const all = ['a', 'b', ''].map((text) => asked(one.transport.ask('2', Buffer.from(text))));
+      two.inbox.respondTo = async (body) => Buffer.from(`${Buffer.from(body).toString()}!`);
+      const all = ['a', 'b', ''].map((text) => asked(one.transport.request('2', Buffer.from(text))));
       expect(await Promise.all(all)).toEqual(['a!', 'b!', '!']);
-      expect(await asked(two.transport.ask('1', Buffer.from('back')))).toBe('back');
+      expect(await asked(two.transport.request('1', Buffer.from('back')))).toBe('back');
     });
 
-    test('fail without an answer', async () => {
+    test('fail without a response', async () => {
       const [one, two] = await pair(world);
-      two.inbox.answerTo = async () => {
+      two.inbox.respondTo = async () => {
         throw new RequestError('noLeader');
       };
-      expect(await asked(one.transport.ask('2', Buffer.from('a')))).toContain('etcdserver: no leader');
-      two.inbox.answerTo = () => new Promise(() => undefined);
-      expect(await asked(one.transport.ask('2', Buffer.from('a')))).toContain('Error');
-      expect(await asked(one.transport.ask('9', Buffer.from('a')))).toContain('no peer 9');
-      two.inbox.answerTo = async (question) => question;
-      expect(await asked(one.transport.ask('2', Buffer.from('again')))).toBe('again');
+      expect(await asked(one.transport.request('2', Buffer.from('a')))).toContain('etcdserver: no leader');
+      two.inbox.respondTo = () => new Promise(() => undefined);
+      expect(await asked(one.transport.request('2', Buffer.from('a')))).toContain('Error');
+      expect(await asked(one.transport.request('9', Buffer.from('a')))).toContain('no peer 9');
+      two.inbox.respondTo = async (body) => body;
+      expect(await asked(one.transport.request('2', Buffer.from('again')))).toBe('again');
     });
   });
 
@@ -123,7 +123,7 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
       const [one, two] = await pair(world);
       one.transport.setPeers([]);
       one.transport.send([heartbeat('1', '2', 1), heartbeat('1', '9', 1)]);
-      // Messages are sent at the end of the turn. From the next turn on the peer is there again.
+      // Messages are sent at the end of the tick. From the next turn on the peer is there again.
       await new Promise((resolve) => void setImmediate(resolve));
       one.transport.setPeers([two.address]);
       one.transport.send([heartbeat('1', '2', 2)]);
@@ -131,7 +131,7 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
       expect(two.inbox.messages).toEqual([heartbeat('1', '2', 2)]);
     });
 
-    test('from a removed member are ignored, and it is told so', async () => {
+    test('from a removed member are ignored, and it is notified', async () => {
       const [one, two] = await pair(world);
       one.transport.send([heartbeat('1', '2', 1)]);
       await world.until(() => two.inbox.messages.length > 0);
@@ -145,7 +145,7 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
       expect(two.inbox.exclusions).toEqual([]);
     });
 
-    test('from a member that has lost its log are ignored, and it is told so', async () => {
+    test('from a member that has lost its log are ignored, and it is notified', async () => {
       const [one, two] = await pair(world);
       one.transport.setPeers([]);
       two.inbox.begun.add('1');

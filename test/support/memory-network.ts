@@ -29,7 +29,7 @@ export interface LinkState {
   readonly duplicateRate: number;
   /** A message may overtake another one. */
   readonly reorders: boolean;
-  /** Nothing arrives, not even what is on the way. Snapshots under way break, whichever direction is cut. */
+  /** Nothing arrives, not even what is on the way. Snapshots in flight break, whichever direction is cut. */
   readonly isCut: boolean;
 }
 
@@ -161,22 +161,22 @@ export class MemoryNetwork {
     this.#passLater(from, to, (target) => void this.#isExcluded(from, emptyLog, target));
   }
 
-  /** For MemoryPeers. Question and answer each go the way of a message. */
-  carryQuestion(from: MemberId, to: MemberId, question: Bytes): Promise<Bytes> {
+  /** For MemoryPeers. Request and response each go the way of a message. */
+  carryRequest(from: MemberId, to: MemberId, body: Bytes): Promise<Bytes> {
     return new Promise((resolve, reject) => {
       const timer = this.#clock.after(RESPONSE_MS_MAX, () => reject(new Error(`no answer from member ${to}`)));
       const failed = (error: Error): void => {
         timer.cancel();
         reject(error);
       };
-      const answered = (answer: Bytes): void => {
+      const answered = (response: Bytes): void => {
         timer.cancel();
-        resolve(answer);
+        resolve(response);
       };
-      const answer = ({ receiver }: MemoryPeers): void => {
-        receiver.answer(question).then((bytes) => this.#passLater(to, from, () => answered(bytes)), failed);
+      const response = ({ receiver }: MemoryPeers): void => {
+        receiver.respond(body).then((bytes) => this.#passLater(to, from, () => answered(bytes)), failed);
       };
-      this.#passLater(from, to, answer);
+      this.#passLater(from, to, response);
     });
   }
 
@@ -186,7 +186,7 @@ export class MemoryNetwork {
     return this.#members.get(id)?.receiver.hasEmptyLog?.() === true;
   }
 
-  /** Whether the target excludes the sender; then that is told so. */
+  /** Whether the target excludes the sender; then that is notified. */
   #isExcluded(from: MemberId, emptyLog: boolean, { id, receiver }: MemoryPeers): boolean {
     const why = receiver.excludes?.(from, emptyLog);
     if (why === undefined) return false;
@@ -210,7 +210,7 @@ export class MemoryNetwork {
     return link;
   }
 
-  /** A member that has been started anew meanwhile is another one: what was meant for the old one is lost. */
+  /** A member that has been started again meanwhile is another one: what was meant for the old one is lost. */
   #arriveLater(from: MemberId, to: MemberId, arrive: (target: MemoryPeers) => void): void {
     const link = this.#link(from, to);
     const target = this.#members.get(to);
@@ -289,9 +289,9 @@ class MemoryPeers implements PeerTransport {
     }
   }
 
-  async ask(to: MemberId, question: Bytes): Promise<Bytes> {
+  async request(to: MemberId, body: Bytes): Promise<Bytes> {
     if (this.#closed || !this.#peers.has(to)) throw new Error(`no peer ${to} to ask`);
-    return await this.#network.carryQuestion(this.id, to, question);
+    return await this.#network.carryRequest(this.id, to, body);
   }
 
   close(): Promise<void> {

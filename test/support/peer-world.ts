@@ -58,7 +58,7 @@ export class Inbox implements PeerReceiver {
   /** The members that it knows to have had a log. */
   readonly begun = new Set<MemberId>();
   emptyLog = false;
-  /** Filled each time that it hears of its own exclusion. */
+  /** Filled each time that it is notified of its own exclusion. */
   readonly exclusions: Exclusion[] = [];
 
   /** Each report on a peer: '2 down', '2 up'. */
@@ -90,11 +90,11 @@ export class Inbox implements PeerReceiver {
     return this.takeSnapshot(message, chunks);
   }
 
-  /** Answers a question. */
-  answerTo: (question: Bytes) => Promise<Bytes> = async (question) => question;
+  /** Answers a request. */
+  respondTo: (body: Bytes) => Promise<Bytes> = async (body) => body;
 
-  answer(question: Bytes): Promise<Bytes> {
-    return this.answerTo(question);
+  respond(body: Bytes): Promise<Bytes> {
+    return this.respondTo(body);
   }
 }
 
@@ -115,7 +115,7 @@ export interface PeerWorld {
 
 const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
-async function introduce(members: readonly TestMember[]): Promise<void> {
+async function publishAttributes(members: readonly TestMember[]): Promise<void> {
   for (const { transport } of members) transport.setPeers(members.map(({ address }) => address));
   await turn();
 }
@@ -136,13 +136,13 @@ export class MemoryWorld implements PeerWorld {
       return { id, inbox, transport: this.network.join(id, inbox), address: { id, urls: [] } };
     });
     this.#members.push(...members);
-    await introduce(this.#members);
+    await publishAttributes(this.#members);
     return members;
   }
 
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) {
-      // A test that has failed must not go on for ever.
+      // A test that has failed must not continue for ever.
       if (this.#ended) throw new Error('it has not come to this');
       await turn();
       this.clock.advance(1);
@@ -171,12 +171,12 @@ export interface GrpcMemberOptions {
   readonly tls?: TlsPolicy;
   readonly onRejected?: OnRejected;
   /** Hears who speaks to the server. */
-  readonly heardFrom?: (peer: PeerAddress) => void;
+  readonly peerConnected?: (peer: PeerAddress) => void;
   /** The server's implementation. */
   readonly wire?: WireKind;
 }
 
-/** The server of a peer port, which can be cut off. */
+/** The server of a peer port, which can be partitioned. */
 export class PeerServer {
   readonly #server: GrpcServer;
   readonly #mux: PortMux;
@@ -241,7 +241,7 @@ export class GrpcWorld implements PeerWorld {
         clusterId: options.clusterId ?? CLUSTER_ID,
         memberId: id,
         receiver: inbox,
-        heardFrom: options.heardFrom,
+        peerConnected: options.peerConnected,
         members: () => [],
         rejoin: () => Promise.resolve({ kind: 'notLeader' }),
         state: () => Promise.resolve(options.state ?? new TestSnapshot(0)),
@@ -285,7 +285,7 @@ export class GrpcWorld implements PeerWorld {
       });
       members.push({ id, inbox, transport, address });
     }
-    await introduce(members);
+    await publishAttributes(members);
     return members;
   }
 

@@ -14,7 +14,7 @@ export interface StreamEnd {
 export class RawStream {
   readonly #client: grpc.Client;
   readonly #call: grpc.ClientDuplexStream<Uint8Array, Buffer>;
-  readonly answers: Buffer[] = [];
+  readonly responses: Buffer[] = [];
   readonly end: Promise<StreamEnd>;
 
   constructor(port: number, method: 'messages' | 'snapshot') {
@@ -23,7 +23,7 @@ export class RawStream {
     });
     const path = method === 'messages' ? MESSAGES_METHOD : SNAPSHOT_METHOD;
     this.#call = this.#client.makeBidiStreamRequest(path, pass, (bytes: Buffer) => bytes);
-    this.#call.on('data', (bytes: Buffer) => this.answers.push(bytes));
+    this.#call.on('data', (bytes: Buffer) => this.responses.push(bytes));
     this.#call.on('error', () => {});
     this.end = new Promise((resolve) => {
       this.#call.on('status', ({ code, details }: grpc.StatusObject) => resolve({ code, text: details }));

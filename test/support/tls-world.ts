@@ -123,7 +123,7 @@ export interface Handshake {
   readonly serialNumber: string;
 }
 
-/** Connects as a client that trusts the authority. */
+/** Connects as a client that trusts the CA. */
 export async function dial(port: number, options: ConnectionOptions = {}): Promise<TLSSocket> {
   const { cert: ca } = await authority();
   const socket = tlsConnect({ port, host: '127.0.0.1', ca, ...options });
@@ -145,19 +145,19 @@ export async function shakeHands(port: number, options: ConnectionOptions = {}):
   return handshake;
 }
 
-/** The answer of a server over HTTP/1; empty if it closes the connection instead. */
+/** The response of a server over HTTP/1; empty if it closes the connection instead. */
 export async function askHttp(port: number, options: ConnectionOptions = {}): Promise<string> {
-  return await heardFrom(await dial(port, options), 'GET /hello HTTP/1.0\r\n\r\n');
+  return await peerConnected(await dial(port, options), 'GET /hello HTTP/1.0\r\n\r\n');
 }
 
 export async function askPlain(port: number, text: string): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   socket.on('error', () => {});
   await once(socket, 'connect');
-  return await heardFrom(socket, text);
+  return await peerConnected(socket, text);
 }
 
-async function heardFrom(socket: Socket, text: string): Promise<string> {
+async function peerConnected(socket: Socket, text: string): Promise<string> {
   let heard = '';
   socket.on('data', (data) => {
     heard += data.toString('latin1');

@@ -12,8 +12,8 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ or $labels.instance \"A member without a scrape target\" }} does not answer"
-          description: "Prometheus has had no answer from {{ or $labels.instance \"a member\" }} for a minute. The others go on while they are more than half."
+          summary: "{{ or $labels.instance \"A member without a scrape target\" }} does not respond"
+          description: "Prometheus has had no response from {{ or $labels.instance \"a member\" }} for a minute. The others continue while they are more than half."
           runbook: docs/alerts.md#memberdown
 
       - alert: QuorumLost
@@ -25,18 +25,18 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "Only {{ $value }} members answer"
-          description: "Half of the members or more are away: nothing can be written."
+          summary: "Only {{ $value }} members respond"
+          description: "Half of the members or more are down: nothing can be written."
           runbook: docs/alerts.md#quorumlost
 
       - alert: NoLeader
-        # A replica that is cut off has an alert of its own.
+        # A replica that is partitioned has an alert of its own.
         expr: etcd_server_has_leader == 0 unless on (job, instance) watchraft_replica_following
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} knows no leader"
-          description: "{{ $labels.instance }} refuses writes and linearizable reads. If it is the only one, it is cut off from the others."
+          description: "{{ $labels.instance }} rejects writes and linearizable reads. If it is the only one, it is partitioned from the others."
           runbook: docs/alerts.md#noleader
 
       - alert: LeaderChangesOften
@@ -44,7 +44,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} changes of leader in a quarter of an hour"
-          description: "Each costs about a second without writes. Members lose sight of the leader: a slow network, a slow disk, or too little processor time."
+          description: "Each costs about a second without writes. Members lose sight of the leader: a slow network, a slow disk, or too little CPU time."
           runbook: docs/alerts.md#leaderchangesoften
 
       - alert: PeerDisconnected
@@ -75,7 +75,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} writes failed on {{ $labels.instance }} in a quarter of an hour"
-          description: "Writes that clients sent to {{ $labels.instance }} found no leader, or found no end in time."
+          description: "Writes that clients sent to {{ $labels.instance }} found no leader, or were not committed in time."
           runbook: docs/alerts.md#proposalsfailing
 
       - alert: ApplyBehind
@@ -118,7 +118,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} events wait on {{ $labels.instance }}, and more and more"
-          description: "{{ $labels.instance }} has more to tell its watchers than it gets rid of."
+          description: "{{ $labels.instance }} produces events faster than it can send them."
           runbook: docs/alerts.md#pendingeventsgrow
 
   - name: watchraft.store
@@ -128,7 +128,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Alarm {{ $labels.alarm_type }} of member {{ $labels.server_id }}"
-          description: "NOSPACE: the store is full and writes are refused. CORRUPT: the stores of two members differ."
+          description: "NOSPACE: the store is full and writes are rejected. CORRUPT: the stores of two members differ."
           runbook: docs/alerts.md#alarmraised
 
       - alert: DiskFull
@@ -136,7 +136,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.instance }} is full: {{ $labels.path }}"
-          description: "There is no room for the {{ $labels.part }} in {{ $labels.path }}. {{ $labels.instance }} refuses writes until there is."
+          description: "There is no space for the {{ $labels.part }} in {{ $labels.path }}. {{ $labels.instance }} rejects writes until there is."
           runbook: docs/alerts.md#diskfull
 
       - alert: DiskFailed
@@ -144,7 +144,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.instance }} has failed: {{ $labels.path }}"
-          description: "The {{ $labels.part }} in {{ $labels.path }} cannot be written. {{ $labels.instance }} refuses writes until it is restarted."
+          description: "The {{ $labels.part }} in {{ $labels.path }} cannot be written. {{ $labels.instance }} rejects writes until it is restarted."
           runbook: docs/alerts.md#diskfailed
 
       - alert: DatabaseNearQuota
@@ -154,7 +154,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The store of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its quota"
-          description: "At the quota writes are refused until space is made."
+          description: "At the quota writes are rejected until space is made."
           runbook: docs/alerts.md#databasenearquota
 
       - alert: MemoryNearQuota
@@ -166,7 +166,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The keys and leases of {{ $labels.instance }} take {{ $value | humanizePercentage }} of the memory that they may"
-          description: "At the quota writes are refused until keys are deleted and compacted, or leases end."
+          description: "At the quota writes are rejected until keys are deleted and compacted, or leases end."
           runbook: docs/alerts.md#memorynearquota
 
       - alert: FsyncSlow
@@ -216,8 +216,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The event loop of {{ $labels.instance }} is held for {{ $value | humanizeDuration }}"
-          description: "While it is held the member hears and says nothing, heartbeats included."
+          summary: "The event loop of {{ $labels.instance }} is blocked for {{ $value | humanizeDuration }}"
+          description: "While it is blocked the member receives and sends nothing, heartbeats included."
           runbook: docs/alerts.md#eventloopheld
 
       - alert: FileDescriptorsRunOut
@@ -242,7 +242,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.path }} of {{ $labels.instance }} should be replaced in {{ $value | humanizeDuration }}"
-          description: "The revocation list goes on in use after its date, but does not know what was revoked since."
+          description: "The revocation list stays in use after its date, but does not know what was revoked since."
           runbook: docs/alerts.md#revocationlistendssoon
 
       - alert: HeapNearLimit

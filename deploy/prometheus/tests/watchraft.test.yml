@@ -22,8 +22,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: n3 }
             exp_annotations:
-              summary: n3 does not answer
-              description: Prometheus has had no answer from n3 for a minute. The others go on while they are more than half.
+              summary: n3 does not respond
+              description: Prometheus has had no response from n3 for a minute. The others continue while they are more than half.
               runbook: docs/alerts.md#memberdown
 
   - name: QuorumLost, with two of three away; not with one
@@ -74,16 +74,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd }
             exp_annotations:
-              summary: A member without a scrape target does not answer
-              description: Prometheus has had no answer from a member for a minute. The others go on while they are more than half.
+              summary: A member without a scrape target does not respond
+              description: Prometheus has had no response from a member for a minute. The others continue while they are more than half.
               runbook: docs/alerts.md#memberdown
       - eval_time: 2h
         alertname: QuorumLost
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd }
             exp_annotations:
-              summary: Only 0 members answer
-              description: "Half of the members or more are away: nothing can be written."
+              summary: Only 0 members respond
+              description: "Half of the members or more are down: nothing can be written."
               runbook: docs/alerts.md#quorumlost
 
   - name: NoLeader, on the member that sees none; not during an election
@@ -137,7 +137,7 @@ tests:
       - { eval_time: 8m, expr: *firing, exp_samples: [] }
       - { eval_time: 30m, expr: *firing, exp_samples: [{ labels: '{alertname="PeerSlow"}', value: 1 }] }
 
-  - name: ProposalsFailing, when it goes on; not for those of one election
+  - name: ProposalsFailing, when it continues; not for those of one election
     interval: 1m
     input_series:
       - *up1
@@ -206,7 +206,7 @@ tests:
       - { eval_time: 90s, expr: *firing, exp_samples: [] }
       - { eval_time: 4m, expr: *firing, exp_samples: [{ labels: '{alertname="AlarmRaised"}', value: 1 }] }
 
-  - name: DiskFull, at once, as long as there is no room, with the path
+  - name: DiskFull, at once, as long as there is no space, with the path
     interval: 15s
     input_series:
       - *up1
@@ -223,7 +223,7 @@ tests:
           - exp_labels: { severity: critical, job: etcd, instance: n1, part: store, path: /data }
             exp_annotations:
               summary: "The disk of n1 is full: /data"
-              description: There is no room for the store in /data. n1 refuses writes until there is.
+              description: There is no space for the store in /data. n1 rejects writes until there is.
               runbook: docs/alerts.md#diskfull
 
   - name: DiskFailed, until the member is restarted
@@ -295,7 +295,7 @@ tests:
       - { eval_time: 8m, expr: *firing, exp_samples: [] }
       - { eval_time: 30m, expr: *firing, exp_samples: [{ labels: '{alertname="FsyncSlow"}', value: 1 }] }
 
-  - name: EventLoopHeld, when one turn in ten takes 200 ms; not when they take 5
+  - name: EventLoopHeld, when one iteration in ten takes 200 ms; not when they take 5
     interval: 1m
     input_series:
       - *up1

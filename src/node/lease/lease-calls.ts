@@ -144,7 +144,7 @@ export class LeaseCalls implements LeaseAccess {
     for (;;) {
       if (this.#stopped) throw new RequestError('stopped');
       const response = log.isLeader ? await keeper.serveHere(request) : await this.#forward(request);
-      if (response !== undefined && response.kind !== 'refused') return response;
+      if (response !== undefined && response.kind !== 'rejected') return response;
       if (clock.now() >= deadline) throw new RequestError(log.leader === 0n ? 'noLeader' : 'timeout');
       await pause(clock, RETRY_MS);
     }
@@ -155,7 +155,7 @@ export class LeaseCalls implements LeaseAccess {
     const { log, logger, transport } = this.#options;
     if (log.leader === 0n) return undefined;
     try {
-      return decodePeerResponse(await transport.ask(raftId(log.leader), encodePeerRequest(request)));
+      return decodePeerResponse(await transport.request(raftId(log.leader), encodePeerRequest(request)));
     } catch (error) {
       logger.debug('the leader has not responded to a lease request', { error });
       return undefined;

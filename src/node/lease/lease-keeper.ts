@@ -125,7 +125,7 @@ export class LeaseKeeper {
   async serve(request: PeerLeaseRequest): Promise<PeerResponse> {
     if (request.kind === 'renewLeases') await this.#options.failpoints?.reach('beforeServeHTTPLeaseRenew');
     else await this.#options.failpoints?.reach('beforeLookupWhenForwardLeaseTimeToLive');
-    return (await this.serveHere(request)) ?? { kind: 'refused' };
+    return (await this.serveHere(request)) ?? { kind: 'rejected' };
   }
 
   /** The lessor, if this member is the primary. */

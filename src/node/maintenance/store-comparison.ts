@@ -34,7 +34,7 @@ export type ComparedMember = Pick<Node, 'memberId' | 'isLeader' | 'revision' | '
 export interface StoreComparisonOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly transport: Pick<PeerTransport, 'ask'>;
+  readonly transport: Pick<PeerTransport, 'request'>;
   readonly node: ComparedMember;
   /** 0: never. */
   readonly everyMs: number;
@@ -107,7 +107,7 @@ export class StoreComparison {
       const response = decodePeerResponse(
         id === node.memberId
           ? this.respond(revision)
-          : await transport.ask(raftId(id), encodePeerRequest({ kind: 'hash', revision })).catch(() => REJECTION),
+          : await transport.request(raftId(id), encodePeerRequest({ kind: 'hash', revision })).catch(() => REJECTION),
       );
       if (response.kind !== 'hash') return undefined;
       if (response.hash !== 'hashing') return response.hash;
@@ -125,7 +125,7 @@ export class StoreComparison {
   }
 }
 
-const REJECTION = encodePeerResponse({ kind: 'refused' });
+const REJECTION = encodePeerResponse({ kind: 'rejected' });
 
 /**
  * The members whose hash is not that of the majority. Only hashes after the same compaction as `own` are compared.

@@ -11,7 +11,7 @@
 import type { Logger } from '../../base/index.ts';
 import type { Alarm, ClusterMember, Machine } from '../../machine/index.ts';
 
-type Told = Pick<Machine, 'alarms'> & { readonly membership: Pick<Machine['membership'], 'list'> };
+type LoggedState = Pick<Machine, 'alarms'> & { readonly membership: Pick<Machine['membership'], 'list'> };
 
 export class ClusterEventLog {
   readonly #logger: Logger;
@@ -19,7 +19,7 @@ export class ClusterEventLog {
   #alarms: ReadonlyMap<string, Alarm>;
 
   /** `state` is the state at the start. It is logged as it is, not as a change. */
-  constructor(logger: Logger, own: { readonly clusterId: bigint; readonly memberId: bigint }, state: Told) {
+  constructor(logger: Logger, own: { readonly clusterId: bigint; readonly memberId: bigint }, state: LoggedState) {
     this.#logger = logger.child({ 'cluster-id': own.clusterId, 'local-member-id': own.memberId });
     this.#members = membersOf(state);
     this.#alarms = alarmsOf(state);
@@ -31,12 +31,12 @@ export class ClusterEventLog {
         'recovered-remote-peer-is-learner': isLearner,
       });
     }
-    for (const alarm of this.#alarms.values()) this.#tellAlarm('an alarm is still raised', alarm);
+    for (const alarm of this.#alarms.values()) this.#logAlarm('an alarm is still raised', alarm);
   }
 
-  tell(state: Told): void {
+  logChanges(state: LoggedState): void {
     const members = membersOf(state);
-    for (const member of members.values()) this.#tellMember(member, this.#members.get(member.id));
+    for (const member of members.values()) this.#logMember(member, this.#members.get(member.id));
     for (const { id, name, peerUrls } of this.#members.values()) {
       if (members.has(id)) continue;
       this.#logger.info('removed member', {
@@ -46,13 +46,13 @@ export class ClusterEventLog {
       });
     }
     const alarms = alarmsOf(state);
-    for (const [key, alarm] of alarms) if (!this.#alarms.has(key)) this.#tellAlarm('alarm raised', alarm);
-    for (const [key, alarm] of this.#alarms) if (!alarms.has(key)) this.#tellAlarm('alarm disarmed', alarm);
+    for (const [key, alarm] of alarms) if (!this.#alarms.has(key)) this.#logAlarm('alarm raised', alarm);
+    for (const [key, alarm] of this.#alarms) if (!alarms.has(key)) this.#logAlarm('alarm disarmed', alarm);
     this.#members = members;
     this.#alarms = alarms;
   }
 
-  #tellMember({ id, peerUrls, isLearner }: ClusterMember, before: ClusterMember | undefined): void {
+  #logMember({ id, peerUrls, isLearner }: ClusterMember, before: ClusterMember | undefined): void {
     if (before === undefined) {
       this.#logger.info('added member', {
         'added-peer-id': id,
@@ -67,13 +67,13 @@ export class ClusterEventLog {
     }
   }
 
-  #tellAlarm(message: string, { memberId, type }: Alarm): void {
+  #logAlarm(message: string, { memberId, type }: Alarm): void {
     this.#logger.warn(message, { alarm: type.toUpperCase(), from: memberId });
   }
 }
 
-const membersOf = ({ membership }: Told): ReadonlyMap<bigint, ClusterMember> =>
+const membersOf = ({ membership }: LoggedState): ReadonlyMap<bigint, ClusterMember> =>
   new Map(membership.list().map((member) => [member.id, member]));
 
-const alarmsOf = (state: Told): ReadonlyMap<string, Alarm> =>
+const alarmsOf = (state: LoggedState): ReadonlyMap<string, Alarm> =>
   new Map(state.alarms().map((alarm) => [`${alarm.type} ${alarm.memberId}`, alarm]));

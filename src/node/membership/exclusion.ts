@@ -4,14 +4,14 @@
  *
  * A member without its log does not know what it has voted for and acknowledged. If it went on under its id, a majority
  * that counts on it could lose committed entries. So members that know that it once had a log ignore it. They know from
- * the log: a member introduces itself once it has caught up with a leader (publish.ts), which puts entries on its
+ * the log: a member publishes its name once it has caught up with a leader (publish.ts), which puts entries on its
  * own disk first:
  *
  *     log     ... "I am n3, clients find me at ..." ...        n3 has had a log
  *     n3      "my log is empty"                                n3 has lost it
  *
- * The introduction counts as soon as it is in this member's log, applied or not. After a start nothing is applied until
- * there is a leader, and the excluded member's vote might elect that leader. The introduction counts even if another
+ * The name counts as soon as it is in this member's log, applied or not. After a start nothing is applied until
+ * there is a leader, and the excluded member's vote might elect that leader. The name counts even if another
  * entry replaces it later: n3 has sent it, so n3 had a log. A leader also knows which members have acknowledged
  * entries.
  */
@@ -61,7 +61,7 @@ export const addCommand = (name: string, peerUrls: readonly string[]): string =>
 export class Exclusions {
   readonly #membership: () => Membership;
   readonly #acknowledged: (id: bigint) => number;
-  /** Names by member id, from introductions in the log, applied or not. */
+  /** Names by member id, from publish entries in the log, applied or not. */
   readonly #names = new Map<bigint, string>();
 
   /** `acknowledged`: the last entry that the member is known to have; 0 if unknown. */
@@ -90,7 +90,7 @@ export class Exclusions {
     return this.#nameOf(id) !== '' || this.#acknowledged(id) > EMPTY_LOG_INDEX_MAX;
   }
 
-  /** The members, with names from introductions that are not applied yet. */
+  /** The members, with names from publish entries that are not applied yet. */
   named(members: readonly ClusterMember[]): readonly ClusterMember[] {
     return members.map((member) => (member.name === '' ? { ...member, name: this.#nameOf(member.id) } : member));
   }

@@ -1,11 +1,11 @@
 /**
- * --force-new-cluster: the cluster has lost its majority for good, and this member goes on alone, with all its data.
+ * --force-new-cluster: the cluster has lost its majority for good, and this member continues alone, with all its data.
  *
  *     log   ... 41  42  43 | committed as far as this member knows: 42
  *     then  ... 41  42  43  44 { voters: this one; the others are removed }   committed: 44
  *
  * Entries that are not known to be committed are kept. The commit index reaches the disk late, so acknowledged entries
- * may be among them. A write that was never acknowledged may take effect this way, as after any lost answer.
+ * may be among them. A write that was never acknowledged may take effect this way, as after any lost response.
  *
  * If the log removes this member, that entry stays too, and the new last entry takes it back.
  *
@@ -26,7 +26,7 @@ export interface Survivor {
 }
 
 /** Appends the entry that leaves one voter. Returns what Raft starts from. Rejects if no entry has added the member. */
-export async function aloneFrom(found: Stored, survivor: Survivor, wal: Wal): Promise<Stored> {
+export async function forceNewCluster(found: Stored, survivor: Survivor, wal: Wal): Promise<Stored> {
   const { entries, hardState, snapshot } = found;
   const last = entries.at(-1) ?? snapshot;
   const self = raftId(survivor.id);

@@ -3,8 +3,8 @@
  * addition is committed, because its acknowledgement may be needed for that. So additions count as soon as they are in
  * the log.
  *
- * Each member also tells its peer URLs when it connects to another one, and is tried there as well. The log may lack
- * them: a member that was away may be led by one that was added meanwhile. Or the log has old ones: a member was moved
+ * Each member also sends its peer URLs when it connects to another one, and is tried there as well. The log may lack
+ * them: a member that was down may be led by one that was added meanwhile. Or the log has old ones: a member was moved
  * without `member update`.
  *
  *     log: n3 is at a:2380      n3 says: b:2380      tried: a:2380, b:2380
@@ -15,10 +15,10 @@ import { type ClusterMember, decodeMembershipChange, type Membership } from '../
 import type { PeerAddress, PeerTransport } from '../../peer/index.ts';
 import type { Entry } from '../../raft/index.ts';
 
-/** Members whose own URLs are remembered: more than are added or moved while one member is away. */
-const SAID_MAX = 16;
+/** Members whose own URLs are remembered: more than are added or moved while one member is down. */
+const ADVERTISED_MAX = 16;
 
-export interface PeersKnownOptions {
+export interface KnownPeersOptions {
   readonly transport: PeerTransport;
   readonly identity: { readonly memberId: bigint };
   /** Peers that were configured, until the log names the members. */
@@ -32,10 +32,10 @@ export class KnownPeers {
   readonly #first: readonly PeerAddress[];
   /** Members added by entries that are logged and not applied, with the index of each. */
   readonly #coming = new Map<bigint, { readonly member: ClusterMember; readonly index: number }>();
-  /** URLs that members have told for themselves and that are not in the log. */
-  readonly #said = new Map<bigint, readonly string[]>();
+  /** URLs that members have advertised and that are not in the log. */
+  readonly #advertised = new Map<bigint, readonly string[]>();
 
-  constructor(own: PeersKnownOptions, membership: () => Membership) {
+  constructor(own: KnownPeersOptions, membership: () => Membership) {
     this.#transport = own.transport;
     this.#self = own.identity.memberId;
     this.#first = own.peers;
@@ -49,7 +49,7 @@ export class KnownPeers {
       const { added } = decodeMembershipChange(entry.data);
       for (const member of added) this.#coming.set(member.id, { member, index: entry.index });
     }
-    this.tell();
+    this.updateTransport();
   }
 
   /**
@@ -58,21 +58,21 @@ export class KnownPeers {
    */
   changed(index: number): void {
     for (const [id, coming] of this.#coming) if (coming.index <= index) this.#coming.delete(id);
-    for (const [id, urls] of this.#said) if (this.#isTold(id, urls)) this.#said.delete(id);
-    this.tell();
+    for (const [id, urls] of this.#advertised) if (this.#isInLog(id, urls)) this.#advertised.delete(id);
+    this.updateTransport();
   }
 
   /** A member of this cluster has connected to this one. */
   met({ id: peer, urls }: PeerAddress): void {
     const id = memberIdOf(peer);
-    const isNews = this.#said.get(id)?.join() !== urls.join() && !this.#isTold(id, urls);
-    if (!isNews || (!this.#said.has(id) && this.#said.size >= SAID_MAX)) return;
-    this.#said.set(id, urls);
-    this.tell();
+    const isNews = this.#advertised.get(id)?.join() !== urls.join() && !this.#isInLog(id, urls);
+    if (!isNews || (!this.#advertised.has(id) && this.#advertised.size >= ADVERTISED_MAX)) return;
+    this.#advertised.set(id, urls);
+    this.updateTransport();
   }
 
   /**
-   * The answer to a member that joins. It may ask before its addition can be applied here: in a cluster of two, the
+   * The response to a member that joins. It may ask before its addition can be applied here: in a cluster of two, the
    * first member may have restarted meanwhile and need the second one's vote.
    */
   members(): readonly ClusterMember[] {
@@ -82,21 +82,21 @@ export class KnownPeers {
   }
 
   /** Whether the log has these URLs for the member, or says that it is not a member. */
-  #isTold(id: bigint, urls: readonly string[]): boolean {
+  #isInLog(id: bigint, urls: readonly string[]): boolean {
     const membership = this.#membership();
     const known = membership.get(id) ?? this.#coming.get(id)?.member;
     return known === undefined ? membership.wasRemoved(id) : urls.every((url) => known.peerUrls.includes(url));
   }
 
-  tell(): void {
+  updateTransport(): void {
     const members = this.#membership().list();
     // The configured peers count until the log names the members.
-    const places = new Map(members.length === 0 ? this.#first.map((peer) => [peer.id, peer.urls]) : []);
-    for (const [id, { member }] of this.#coming) places.set(raftId(id), member.peerUrls);
-    for (const { id, peerUrls } of members) places.set(raftId(id), peerUrls);
-    for (const [id, said] of this.#said)
-      places.set(raftId(id), [...new Set([...(places.get(raftId(id)) ?? []), ...said])]);
-    places.delete(raftId(this.#self));
-    this.#transport.setPeers(Array.from(places, ([id, urls]) => ({ id, urls })));
+    const addresses = new Map(members.length === 0 ? this.#first.map((peer) => [peer.id, peer.urls]) : []);
+    for (const [id, { member }] of this.#coming) addresses.set(raftId(id), member.peerUrls);
+    for (const { id, peerUrls } of members) addresses.set(raftId(id), peerUrls);
+    for (const [id, advertised] of this.#advertised)
+      addresses.set(raftId(id), [...new Set([...(addresses.get(raftId(id)) ?? []), ...advertised])]);
+    addresses.delete(raftId(this.#self));
+    this.#transport.setPeers(Array.from(addresses, ([id, urls]) => ({ id, urls })));
   }
 }

@@ -2,9 +2,9 @@
  * How every member of the cluster is doing, as seen from one of them (for the console).
  *
  *     collect --> this member's own numbers
- *             --> 'report' to each other member, at the same time  --> its numbers, or no answer in time: unreachable
+ *             --> 'report' to each other member, at the same time  --> its numbers, or no response in time: unreachable
  *
- * Members are asked only while somebody looks. Callers at the same time share the answers.
+ * Members are asked only while somebody looks. Callers at the same time share the responses.
  */
 
 import { type Clock, SERVER_VERSION, WATCHRAFT_VERSION } from '../../base/index.ts';
@@ -13,16 +13,16 @@ import type { PeerTransport } from '../../peer/index.ts';
 import type { MemoryStatus } from '../member.ts';
 import type { Node } from '../node.ts';
 
-/** How long a member may take to answer. */
+/** How long a member may take to respond. */
 const REPORT_MS_MAX = 600;
 
-/** Replicas that a member tells of. */
+/** Replicas that a member reports. */
 const REPLICAS_MAX = 50;
 
 /** A collection younger than this is reused. */
 const FRESH_MS = 400;
 
-/** 'older': the member runs a version that does not report. 'silent': it has not answered. */
+/** 'older': the member runs a version that does not report. 'silent': it has not responded. */
 export type Reported = MemberReport | 'older' | 'silent';
 
 export interface MemberReportsOptions {
@@ -33,8 +33,8 @@ export interface MemberReportsOptions {
 
 export class MemberReports {
   readonly #options: MemberReportsOptions;
-  /** The question that is under way to each member. There is one at most, so a member that hangs is not flooded. */
-  readonly #asked = new Map<bigint, Promise<Reported>>();
+  /** The request that is in flight to each member. There is one at most, so a member that hangs is not flooded. */
+  readonly #inFlight = new Map<bigint, Promise<Reported>>();
   #last: { readonly at: number; readonly reports: Promise<ReadonlyMap<bigint, Reported>> } | undefined;
 
   constructor(options: MemberReportsOptions) {
@@ -60,10 +60,10 @@ export class MemberReports {
 
   async #inTime(id: bigint): Promise<Reported> {
     const { clock } = this.#options;
-    const asked = this.#asked.get(id) ?? this.#ask(id);
+    const inFlight = this.#inFlight.get(id) ?? this.#request(id);
     return await new Promise<Reported>((resolve) => {
       const timer = clock.after(REPORT_MS_MAX, () => resolve('silent'));
-      void asked.then((reported) => {
+      void inFlight.then((reported) => {
         timer.cancel();
         resolve(reported);
       });
@@ -71,15 +71,15 @@ export class MemberReports {
   }
 
   /** Never rejects. */
-  #ask(id: bigint): Promise<Reported> {
-    const answer = this.#options.transport
-      .ask(raftId(id), encodePeerRequest({ kind: 'report' }))
+  #request(id: bigint): Promise<Reported> {
+    const report = this.#options.transport
+      .request(raftId(id), encodePeerRequest({ kind: 'report' }))
       .then(decodePeerResponse)
-      .then((told): Reported => (told.kind === 'report' ? told.report : 'older'))
+      .then((response): Reported => (response.kind === 'report' ? response.report : 'older'))
       .catch((): Reported => 'silent')
-      .finally(() => this.#asked.delete(id));
-    this.#asked.set(id, answer);
-    return answer;
+      .finally(() => this.#inFlight.delete(id));
+    this.#inFlight.set(id, report);
+    return report;
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Changes of membership that operators ask for, on any member. A change is planned here from the current membership
+ * Changes of membership that operators request, on any member. A change is planned here from the current membership
  * (after a read index, because this member may be behind), then proposed. If another change reaches the leader first,
  * the leader rejects this one, and it is planned again:
  *
@@ -7,10 +7,10 @@
  *     remove 4                              removed first
  *
  * A change that could cost the cluster its quorum is rejected (--strict-reconfig-check): after it, a majority of the
- * voters must have started and be connected to this member. A new voter counts as away, because it has not started:
+ * voters must have started and be connected to this member. A new voter counts as down, because it has not started:
  *
- *     5 voters, 1 away    6 need 4, and 4 are there: added
- *     3 voters, 1 away    4 need 3, and 2 are there: rejected (remove the one that is away first)
+ *     5 voters, 1 down    6 need 4, and 4 are there: added
+ *     3 voters, 1 down    4 need 3, and 2 are there: rejected (remove the one that is down first)
  */
 
 import { createHash } from 'node:crypto';
@@ -64,7 +64,7 @@ interface Plan {
   readonly removed: readonly bigint[];
 }
 
-/** Rejections that may pass: another change is under way, or there is no leader. */
+/** Rejections that may pass: another change is in flight, or there is no leader. */
 const NOT_YET: ReadonlySet<ErrorCode> = new Set(['unhealthy', 'noLeader']);
 
 export class MembershipChanges {

@@ -23,9 +23,9 @@ export interface PeerEndpoint extends PeerReceiver {
 }
 
 /** The handlers that need a running node. */
-export type PeerHandlers = Pick<PeerEndpoint, 'answer' | 'rejoin'>;
+export type PeerHandlers = Pick<PeerEndpoint, 'respond' | 'rejoin'>;
 
-export interface PeerEndParts {
+export interface PeerEndpointParts {
   readonly identity: NodeIdentity;
   readonly fatal: (error: Error) => void;
   readonly metadata: WalMetadata;
@@ -38,7 +38,7 @@ export interface PeerEndParts {
   readonly transport: () => PeerTransport | undefined;
 }
 
-export function peerEnd(parts: PeerEndParts): PeerEndpoint {
+export function peerEndpoint(parts: PeerEndpointParts): PeerEndpoint {
   const { identity, fatal, metadata, wal, state, exclusions, node, handlers, transport } = parts;
   // A snapshot is in the store first, and then in the log: the next start would take it from there (installedAhead).
   const hasEmptyLog = (): boolean => Math.max(wal.lastIndex, state.backend.applied.index) <= EMPTY_LOG_INDEX_MAX;
@@ -65,13 +65,13 @@ export function peerEnd(parts: PeerEndParts): PeerEndpoint {
         // Ignored if there is a log: the peer has heard late what this member said before.
         if (hasEmptyLog()) fatal(new DataLostError({ ...identity, memberId: metadata.nodeId }));
       } else if (node()?.leader === 0n) {
-        // Ignored if there is a leader: the peer may have been made to go on alone (--force-new-cluster).
+        // Ignored if there is a leader: the peer may have been made to continue alone (--force-new-cluster).
         fatal(new MemberRemovedError(metadata.nodeId));
       }
     },
     receiveSnapshot: (message, chunks) =>
       (listensTo(message.from) ? node()?.receiveSnapshot(message, chunks) : undefined) ?? Promise.reject(starting()),
-    answer: (request) => handlers()?.answer(request) ?? Promise.reject(new RequestError('noLeader')),
+    respond: (request) => handlers()?.respond(request) ?? Promise.reject(new RequestError('noLeader')),
     rejoin: (request) => handlers()?.rejoin(request) ?? Promise.reject(new RequestError('noLeader')),
   };
 }

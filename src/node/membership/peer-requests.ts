@@ -1,4 +1,4 @@
-/** Answers the questions of other members. */
+/** Handles the requests of other members. */
 
 import type { Bytes, Clock } from '../../base/index.ts';
 import { decodePeerRequest, encodePeerResponse } from '../../codec/index.ts';
@@ -12,13 +12,10 @@ export interface PeerRequestOptions {
   readonly comparison: Pick<StoreComparison, 'respond'>;
 }
 
-export async function handlePeerRequest(
-  { node, clock, comparison }: PeerRequestOptions,
-  question: Bytes,
-): Promise<Bytes> {
-  const asked = decodePeerRequest(question);
-  if (asked === undefined) return encodePeerResponse({ kind: 'refused' });
-  if (asked.kind === 'report') return encodePeerResponse({ kind: 'report', report: reportOf(node, clock) });
-  if (asked.kind === 'hash') return comparison.respond(asked.revision);
-  return encodePeerResponse(await node.leaseKeeper.serve(asked));
+export async function handlePeerRequest({ node, clock, comparison }: PeerRequestOptions, body: Bytes): Promise<Bytes> {
+  const request = decodePeerRequest(body);
+  if (request === undefined) return encodePeerResponse({ kind: 'rejected' });
+  if (request.kind === 'report') return encodePeerResponse({ kind: 'report', report: reportOf(node, clock) });
+  if (request.kind === 'hash') return comparison.respond(request.revision);
+  return encodePeerResponse(await node.leaseKeeper.serve(request));
 }

@@ -1,4 +1,4 @@
-/** What a member does at its start: it catches up with the leader, then tells the cluster its name and client URLs. */
+/** What a member does at its start: it catches up with the leader, then publishes its name and client URLs. */
 
 import { type Clock, type Failpoints, type Logger, RequestError } from '../../base/index.ts';
 import { encodeMemberAttributes, raftId } from '../../codec/index.ts';
@@ -10,7 +10,7 @@ import type { Proposer } from '../propose/proposer.ts';
 /** Pause between attempts to find a leader. */
 const RETRY_MS = 100;
 
-export interface IntroductionOptions {
+export interface PublishOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly identity: NodeIdentity;
@@ -25,7 +25,7 @@ export interface IntroductionOptions {
  * Resolves when the cluster has this member's name and URLs, or when the member is stopped. Logs no entry if they are
  * known already. Keeps trying while there is no leader.
  */
-export async function introduce(options: IntroductionOptions): Promise<void> {
+export async function publishAttributes(options: PublishOptions): Promise<void> {
   const { clock, logger, identity, membership, proposer, readIndex, isStopped, failpoints } = options;
   const { memberId: id, name, clientUrls } = identity;
   for (let tries = 1; !isStopped(); tries++) {

@@ -1,7 +1,4 @@
-/**
- * Who this member is, and in which cluster, when it starts for the first time. One that has a log takes its ids from
- * there.
- */
+/** Finds the ids of a member and its cluster at its first start. A member that has a log takes them from there. */
 
 import type { Logger } from '../../base/index.ts';
 import { type PeerMember, type PeerMembers, raftId } from '../../codec/index.ts';
@@ -24,7 +21,7 @@ export interface NewCluster {
   readonly peers: readonly PeerAddress[];
 }
 
-export interface Asking {
+export interface PeerAccess {
   /** For calls to the other members. */
   readonly openChannel: OpenChannel;
   readonly logger: Logger;
@@ -41,25 +38,28 @@ const ROUNDS_MAX = 60;
  * keeps its flags, and joins once it has been added again (member add).
  *
  * Rejects with an Error that says what is wrong: DataLostError if one of the others knows that it has started before.
- * Those who cannot tell yet do so later (node/membership/exclusion.ts).
+ * Members that do not know yet reject it later (node/membership/exclusion.ts).
  */
-export async function newCluster(config: ServerConfig, asking: Asking): Promise<NewCluster> {
+export async function newCluster(config: ServerConfig, access: PeerAccess): Promise<NewCluster> {
   const problem = bootstrapProblem(config);
   if (problem !== undefined) throw new Error(problem);
   const others = urlsOfOthers(config);
-  const answers = await fetchMembersFromAny(others, asking.openChannel);
+  const responses = await fetchMembersFromAny(others, access.openChannel);
   if (config.initialClusterState === 'new') {
     const described = describedCluster(config);
-    if (!wasAdded(described.identity, answers)) {
-      checkFirstStart(described.identity, answers);
+    if (!wasAdded(described.identity, responses)) {
+      checkFirstStart(described.identity, responses);
       return described;
     }
   }
-  return joinedCluster(config, answers.length > 0 ? answers : [await firstAnswer(others, asking)]);
+  return joinedCluster(config, responses.length > 0 ? responses : [await firstResponse(others, access)]);
 }
 
-/** Asks until one of the members answers. Rejects in the end with what each said last. */
-async function firstAnswer(urls: readonly string[], { openChannel, logger, pause }: Asking): Promise<PeerMembers> {
+/** Retries until a member responds. Rejects at the end with each member's last error. */
+async function firstResponse(
+  urls: readonly string[],
+  { openChannel, logger, pause }: PeerAccess,
+): Promise<PeerMembers> {
   for (let round = 1; ; round++) {
     try {
       return await fetchMembers(urls, openChannel);
@@ -81,8 +81,8 @@ async function firstAnswer(urls: readonly string[], { openChannel, logger, pause
  *
  * The second cluster is one whose first members were others than the flags name.
  */
-export function wasAdded({ clusterId, memberId, peerUrls }: NodeIdentity, answers: readonly PeerMembers[]): boolean {
-  return answers.some(({ clusterId: cluster, members }) => {
+export function wasAdded({ clusterId, memberId, peerUrls }: NodeIdentity, responses: readonly PeerMembers[]): boolean {
+  return responses.some(({ clusterId: cluster, members }) => {
     const own = members.find((member) => member.id !== memberId && isAt(peerUrls, member));
     const runs = members.some(({ name }) => name !== '');
     return own !== undefined && runs && (cluster === clusterId || own.name === '');
@@ -90,13 +90,12 @@ export function wasAdded({ clusterId, memberId, peerUrls }: NodeIdentity, answer
 }
 
 /**
- * Throws if others say that this member must not begin the cluster: one that has lost its data would vote in a term in
- * which it has voted, and what a majority has on disk would not be there any more. Where nobody answers it is taken for
- * a first start: it mostly is one.
+ * Throws if a response shows that this member has started before. Without its data it could vote twice in a term, and
+ * committed entries could be lost. If no member responds, this counts as a first start.
  */
-export function checkFirstStart(identity: NodeIdentity, answers: readonly PeerMembers[]): void {
+export function checkFirstStart(identity: NodeIdentity, responses: readonly PeerMembers[]): void {
   const { clusterId, memberId, name, peerUrls } = identity;
-  for (const { clusterId: cluster, members } of answers) {
+  for (const { clusterId: cluster, members } of responses) {
     // Another cluster, or one that knows as little as this member does.
     if (cluster !== clusterId || members.length === 0) continue;
     const known = members.find(({ id }) => id === memberId);
@@ -110,7 +109,7 @@ export function checkFirstStart(identity: NodeIdentity, answers: readonly PeerMe
   }
 }
 
-/** Every first member computes the same from the same flags, with nobody asked. */
+/** The cluster that the flags describe. All first members compute the same ids from them. */
 export function describedCluster(config: ServerConfig): NewCluster {
   const firstMembers = config.initialCluster.map(
     ({ peerUrls }): ClusterMember => ({
@@ -127,15 +126,15 @@ export function describedCluster(config: ServerConfig): NewCluster {
 }
 
 /**
- * For a member that has a log, which names it. If it joined and has not heard of anybody yet, the log does not tell
- * whom to listen to: so it asks again, and does without the answer if there is none.
+ * For a member that has a log. If it has joined and has not received any entries yet, the log names no peers. So it
+ * requests the members again, and starts without them if nobody responds.
  */
 export async function rejoinedCluster(config: ServerConfig, openChannel: OpenChannel): Promise<NewCluster> {
   const peerUrls = config.namesPeerUrls ? config.advertisePeerUrls : [];
   const described = describedCluster({ ...config, advertisePeerUrls: peerUrls });
   if (config.initialClusterState === 'new') return described;
   const members = await fetchMembers(urlsOfOthers(config), openChannel).then(
-    (answer) => answer.members,
+    (response) => response.members,
     () => [],
   );
   // It is none of the first, whatever the flags name.
@@ -146,23 +145,23 @@ export async function rejoinedCluster(config: ServerConfig, openChannel: OpenCha
  * The others know this member by its peer URLs: it has been added beforehand (member add). Some of them may be behind:
  * they do not know it yet, or know the one that was there before it.
  */
-export function joinedCluster(config: ServerConfig, answers: readonly PeerMembers[]): NewCluster {
+export function joinedCluster(config: ServerConfig, responses: readonly PeerMembers[]): NewCluster {
   const hasStarted = (id: bigint): boolean =>
-    answers.some(({ members }) => members.some((member) => member.id === id && member.name !== ''));
-  const places = answers.flatMap(({ clusterId, members }) =>
+    responses.some(({ members }) => members.some((member) => member.id === id && member.name !== ''));
+  const candidates = responses.flatMap(({ clusterId, members }) =>
     members
       .filter((member) => isAt(config.advertisePeerUrls, member))
       .map(({ id }) => ({ clusterId, members, id, isNew: !hasStarted(id) })),
   );
   // A member that is behind may still name the first member at these URLs. A member that was added later comes first.
   const first = memberIdOf(config.advertisePeerUrls, config.clusterToken);
-  const awaited = places.filter(({ isNew }) => isNew);
-  const place = awaited.find(({ id }) => id !== first) ?? awaited[0] ?? places[0];
-  if (place === undefined) {
+  const awaited = candidates.filter(({ isNew }) => isNew);
+  const chosen = awaited.find(({ id }) => id !== first) ?? awaited[0] ?? candidates[0];
+  if (chosen === undefined) {
     const urls = config.advertisePeerUrls.join();
     throw new Error(`the cluster has no member with the peer URLs ${urls}: add it first (member add)`);
   }
-  const { clusterId, members, id, isNew } = place;
+  const { clusterId, members, id, isNew } = chosen;
   const identity = identityOf(config, clusterId, id);
   if (!isNew) throw new DataLostError(identity);
   return { identity, firstMembers: [], peers: members.map(addressOf) };

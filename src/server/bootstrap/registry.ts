@@ -85,7 +85,7 @@ class Registry {
     this.#ownValue = own.peerUrls.map((url) => `${own.name}=${url}`).join(',');
   }
 
-  /** Registers this member if there is room. Returns the members. */
+  /** Registers this member if there is space. Returns the members. */
   async look(): Promise<Found> {
     const size = await this.#size();
     let all = await this.#registered();

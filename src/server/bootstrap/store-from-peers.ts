@@ -1,6 +1,6 @@
 /**
  * Replaces the corrupt or missing store of a cluster member by the state of another member. The member's log must be
- * undamaged, because it has what the member has promised. A single member has nobody to ask, and reports the damage.
+ * intact, because it has what the member has promised. A single member has nobody to ask, and reports the corruption.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -19,7 +19,7 @@ import { urlsOfOthers } from './new-cluster.ts';
 const RETRY_MS = 1000;
 
 /** The list of the members is in the corrupt store, so only the flags tell of them. */
-const NOBODY_TO_ASK: string =
+const NO_PEERS_REMEDY: string =
   'If the cluster has other members, first try a start with all of them in --initial-cluster: ' +
   'the store is then rebuilt from one of them.';
 
@@ -45,7 +45,7 @@ export async function startRebuilding<T>(start: () => Promise<T>, options: Rebui
     const isDoubtful = error instanceof BackendCorruptError || error instanceof StoreCorruptError;
     if (!isDoubtful) throw error;
     if (others.length === 0) {
-      error.message = `${error.message.replace(/\.$/, '')}. ${NOBODY_TO_ASK}`;
+      error.message = `${error.message.replace(/\.$/, '')}. ${NO_PEERS_REMEDY}`;
       throw error;
     }
     logger.warn('the store is in doubt: taking the state of another member in its place', { error: error.message });
@@ -54,34 +54,34 @@ export async function startRebuilding<T>(start: () => Promise<T>, options: Rebui
   }
 }
 
-/** Asks until a member answers. Rejects if the log is corrupt too, if the disk fails, or if the server ends. */
+/** Asks until a member responds. Rejects if the log is corrupt too, if the disk fails, or if the server ends. */
 async function rebuild(others: readonly string[], options: RebuildOptions): Promise<void> {
   const { logger, ending, data } = options;
   for (;;) {
     const problems: unknown[] = [];
     for (const url of others) {
-      const asked = new Asked(url, options);
+      const attempt = new RebuildAttempt(url, options);
       try {
         const { index } = await replaceStore(data, {
-          fetch: (own) => fromPeerSnapshot(asked.state(own)),
+          fetch: (own) => fromPeerSnapshot(attempt.state(own)),
           confState: (state) => present(state.getState(CONFIGURATION_STATE), 'the configuration in a state'),
         });
         logger.info('rebuilt the store from another member', { url, 'applied-index': index });
         return;
       } catch (error) {
-        // The problem is on this side: another member's answer would not help.
-        if (!asked.begun) throw error;
+        // The problem is on this side: another member's response would not help.
+        if (!attempt.begun) throw error;
         problems.push(error);
       }
     }
     logger.warn('no member gave its state; asking again', { error: problems.map(String).join('; ') });
-    const goesOn = await ending.unless(sleep(RETRY_MS, true));
-    if (goesOn === undefined) throw new Error('the server ends, and no member has given its state');
+    const continues = await ending.unless(sleep(RETRY_MS, true));
+    if (continues === undefined) throw new Error('the server ends, and no member has given its state');
   }
 }
 
 /** One attempt with one member. */
-class Asked {
+class RebuildAttempt {
   readonly #url: string;
   readonly #options: RebuildOptions;
   begun = false;

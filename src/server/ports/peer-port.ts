@@ -55,7 +55,7 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwor
     clusterId,
     memberId,
     receiver: end,
-    heardFrom: (peer) => transport.heardFrom(peer),
+    peerConnected: (peer) => transport.peerConnected(peer),
     members: () => end.members(),
     rejoin: (request) => end.rejoin(request),
     state: () => end.state(),

@@ -51,7 +51,7 @@ function results(change: Partial<Results> = {}): Results {
       ['read ok', 4],
     ]),
     watchers: 16,
-    eventsTold: 99,
+    eventsDelivered: 99,
     streamsLost: 3,
     compactionGaps: 1,
     peaks: { slowWatchers: 2, pendingEvents: 8 },

@@ -32,7 +32,7 @@ class Puppets {
   }
 
   /** It ends at once. */
-  untilTurnedAway(name: string): Promise<void> {
+  untilRejected(name: string): Promise<void> {
     return this.#become(name, 'down', 'turn away');
   }
 

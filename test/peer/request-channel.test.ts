@@ -1,9 +1,9 @@
-/** Questions on one connection after another: none is lost when a connection has made all its calls. */
+/** Requests on one connection after another: none is lost when a connection has made all its calls. */
 
 import { connect } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { RealClock } from '../../src/clock/index.ts';
-import { ASK_METHOD } from '../../src/peer/hello.ts';
+import { REQUEST_METHOD } from '../../src/peer/hello.ts';
 import { RequestChannel } from '../../src/peer/request-channel.ts';
 import { ClientConnection, NativeServer } from '../../src/wire/index.ts';
 import { bytes, echo, text, WireFixture } from '../support/wire-fixture.ts';
@@ -13,7 +13,7 @@ const fixture = new WireFixture((options) => new NativeServer(options));
 afterEach(() => fixture.end());
 
 test('a connection that has used all stream ids is replaced', async () => {
-  const { port } = await fixture.serve({ [ASK_METHOD]: echo });
+  const { port } = await fixture.serve({ [REQUEST_METHOD]: echo });
   let opened = 0;
   const line = new RequestChannel(() => {
     opened++;
@@ -30,8 +30,8 @@ test('a connection that has used all stream ids is replaced', async () => {
     });
   });
   fixture.atEnd(() => line.close());
-  const questions = Array.from({ length: 5 }, (_, i) => `question ${i}`);
-  const answers = await Promise.all(questions.map((question) => line.ask('http://n2', bytes(question))));
-  expect(answers.map(text)).toEqual(questions);
+  const bodies = Array.from({ length: 5 }, (_, i) => `question ${i}`);
+  const responses = await Promise.all(bodies.map((body) => line.request('http://n2', bytes(body))));
+  expect(responses.map(text)).toEqual(bodies);
   expect(opened).toBe(3);
 });
