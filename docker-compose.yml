@@ -3,6 +3,7 @@
 #   docker compose up -d --build --wait                      # returns when every member is ready
 #   docker compose --profile grafana up -d --build --wait    # with the dashboard, at http://127.0.0.1:3000
 #   docker compose --profile replica up -d --build --wait    # with a replica in front, at 127.0.0.1:42379
+#   docker compose --profile archive up -d --build --wait    # with continuous backup to the volume "archive"
 #   docker compose --profile '*' down                        # keeps the data; with -v it goes too
 #
 # Clients on this machine connect at 127.0.0.1:2379, :22379 and :32379; containers on its network at n1:2379, n2:2379, n3:2379.
@@ -84,6 +85,22 @@ services:
     ports: ["127.0.0.1:${REPLICA_PORT:-42379}:2379"]
     volumes: [replica:/var/lib/watchraft]
 
+  # Continuous backup: docs/backup.md. A volume on this host undoes mistakes; to outlive the host, use s3://.
+  archive:
+    <<: *member
+    profiles: [archive]
+    command: [archive, --upstream, "http://n1:2379,http://n2:2379,http://n3:2379", --to, /var/lib/watchraft/archive]
+    environment:
+      ETCD_LISTEN_METRICS_URLS: http://0.0.0.0:2381
+      # Each base snapshot passes through it, and /tmp is in memory.
+      TMPDIR: /var/lib/watchraft
+    ports: ["127.0.0.1:${ARCHIVE_PORT:-2381}:2381"]
+    volumes: [archive:/var/lib/watchraft]
+    healthcheck:
+      test: [CMD, node, /opt/watchraft/deploy/health.mjs, "http://127.0.0.1:2381"]
+    # It tries for ten seconds to store the last changes.
+    stop_grace_period: 15s
+
   # It depends on no member: it is needed most when one is down.
   prometheus:
     <<: *confined
@@ -133,5 +150,6 @@ volumes:
   n2:
   n3:
   replica:
+  archive:
   prometheus:
   grafana:

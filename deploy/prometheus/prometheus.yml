@@ -16,3 +16,8 @@ scrape_configs:
   - job_name: replica
     dns_sd_configs:
       - { names: [replica], type: A, port: 2379 }
+
+  # The same for the profile "archive".
+  - job_name: archive
+    dns_sd_configs:
+      - { names: [archive], type: A, port: 2381 }

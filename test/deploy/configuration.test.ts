@@ -9,6 +9,7 @@ import { resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments, parse as parseYaml } from 'yaml';
 import { parse } from '../../src/config/parse.ts';
+import { archiveConfig } from '../../src/config/archive-config.ts';
 import { readReplicaFlags } from '../../src/config/replica-flags.ts';
 import { bootstrapProblem } from '../../src/config/server-config.ts';
 import { hasTools } from '../support/tools.ts';
@@ -143,6 +144,17 @@ describe('compose', () => {
     expect(endpoints).toEqual(COMPOSE_MEMBERS.map((name) => `http://${name}:2379`));
     expect(rest).toEqual([expect.stringMatching(/^--name=/)]);
     expect(volumes).toEqual([`replica:${ofImage['ETCD_DATA_DIR']}`]);
+  });
+
+  test('has an archiver of all members, which writes to its volume', () => {
+    const { command = [], environment, volumes } = compose.services['archive'] ?? {};
+    const runtime = { node: '', platform: '', architecture: '', version: '', commit: undefined };
+    const sources = { environment: { ...ofImage, ...environment }, readFile: () => '' };
+    expect(archiveConfig(command.slice(1), runtime, sources)).toMatchObject({
+      endpoints: COMPOSE_MEMBERS.map((name) => `http://${name}:2379`),
+      to: `${volumes?.[0]?.replace('archive:', '')}/archive`,
+      server: { listenMetricsUrls: [{ port: 2381 }] },
+    });
   });
 
   test('every variable that it takes is explained', () => {

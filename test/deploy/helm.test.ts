@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments, parse as parseYaml } from 'yaml';
 import { present, WATCHRAFT_VERSION } from '../../src/base/index.ts';
+import { archiveConfig } from '../../src/config/archive-config.ts';
 import { parse } from '../../src/config/parse.ts';
 import { readReplicaFlags } from '../../src/config/replica-flags.ts';
 import { bootstrapProblem, type ServerConfig } from '../../src/config/server-config.ts';
@@ -64,6 +65,7 @@ const EVERYTHING = {
   env: { ETCD_QUOTA_BACKEND_BYTES: 8_589_934_592 },
   tls: { client: { secretName: 'for-clients' }, peer: { secretName: 'for-peers' } },
   replicas: { count: 2 },
+  archive: { to: 's3://bucket/prod', secretName: 'aws', env: { WATCHRAFT_RETENTION: '30d' } },
   monitoring: { enabled: true, labels: { release: 'prometheus' } },
   nodeSelector: { disk: 'ssd' },
 };
@@ -99,7 +101,7 @@ describe.skipIf(!hasTools('helm'))('helm', () => {
     });
     expect(all['PodDisruptionBudget/kv']?.spec).toMatchObject({ minAvailable: 4 });
     expect(all['PrometheusRule/kv']?.spec).toEqual(parseYaml(textOf(RULES)));
-    for (const name of ['kv', 'kv-replicas']) {
+    for (const name of ['kv', 'kv-replicas', 'kv-archive']) {
       expect(all[`ServiceMonitor/${name}`]?.spec).toMatchObject({ endpoints: [{ port: 'metrics' }] });
     }
 
@@ -120,6 +122,23 @@ describe.skipIf(!hasTools('helm'))('helm', () => {
       const directories = JSON.stringify([args, env]).match(/\/etc\/watchraft\/\w+/g);
       expect(volumeMounts.map(({ mountPath }) => mountPath).slice(1)).toEqual([...new Set(directories)]);
     }
+  });
+
+  test('renders an archiver, and rejects a directory that is on no volume', () => {
+    const all = manifestsIn(helm(['template', 'kv', CHART], EVERYTHING));
+    const archiver = containerOf(all['Deployment/kv-archive']);
+    const runtime = { node: '', platform: '', architecture: '', version: '', commit: undefined };
+    const sources = { environment: environmentOf(archiver, 'kv-archive-x'), readFile: () => '' };
+    expect(archiveConfig(archiver.args?.slice(1) ?? [], runtime, sources)).toMatchObject({
+      to: 's3://bucket/prod',
+      retentionMs: 30 * 86_400_000,
+      endpoints: [0, 1, 2, 3, 4].map((n) => `https://kv-${n}.kv-members:2379`),
+      server: { listenMetricsUrls: [{ port: 2381 }] },
+    });
+    expect(archiver).toMatchObject({ envFrom: [{ secretRef: { name: 'aws' } }] });
+    const onClaim = helm(['template', 'kv', CHART], { archive: { to: '/archive/prod', claimName: 'backups' } });
+    expect(containerOf(manifestsIn(onClaim)['Deployment/kv-archive']).volumeMounts[1]?.mountPath).toBe('/archive');
+    expect(() => helm(['template', 'kv', CHART], { archive: { to: '/archive/prod' } })).toThrow('archive.claimName');
   });
 
   test('rejects a value that it does not know', () => {

@@ -12,6 +12,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ServerProcess } from '../../cluster/process/index.ts';
 import { connect } from '../../src/client/index.ts';
+import { archiveRoutes } from '../../src/server/metrics/archive-metrics.ts';
+import { archiving } from '../archive/archiving.ts';
 import { replicaOf } from '../replica/replicas.ts';
 import { takePorts } from '../support/ports.ts';
 import { startCluster, type TestCluster } from '../support/test-cluster.ts';
@@ -92,6 +94,8 @@ async function startPrometheus(directory: string, endpoints: readonly string[]):
   cpSync(resolve(TOP, 'deploy/prometheus'), directory, { recursive: true });
   const config = textOf('deploy/prometheus/prometheus.yml')
     .replaceAll(/(scrape|evaluation)_interval: 5s/g, '$1_interval: 500ms')
+    // These names exist only in Compose.
+    .replaceAll(/dns_sd_configs:\n.*/g, 'static_configs: []')
     .replace('[n1:2379, n2:2379, n3:2379]', JSON.stringify(endpoints));
   writeFileSync(join(directory, 'prometheus.yml'), config);
   const flags = [
@@ -145,6 +149,9 @@ describe.skipIf(!hasTools('prometheus'))('beside three members', () => {
     for (const endpoint of [endpoints[0], replica.endpoint]) {
       exposed += await (await fetch(`http://${endpoint}/metrics`)).text();
     }
+    await using backup = await archiving(endpoints.join(), join(directory, 'archive'));
+    const request = { method: 'GET', path: '/metrics', query: new URLSearchParams() };
+    exposed += (await archiveRoutes(backup.archiver, 0).get('/metrics')?.(request))?.body ?? '';
     client.close();
   });
 

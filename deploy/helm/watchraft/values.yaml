@@ -48,6 +48,20 @@ replicas:
     limits: { memory: 2Gi }
   env: {}
 
+# Continuous backup (docs/backup.md).
+archive:
+  # s3://bucket/prefix, or a directory below /archive/. Empty: no archiver.
+  to: ""
+  # An existing PersistentVolumeClaim, mounted at /archive. The chart does not own it, so it outlives the release.
+  claimName: ""
+  # A secret whose keys become variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, WATCHRAFT_UPSTREAM_USER.
+  secretName: ""
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+    limits: { memory: 1Gi }
+  # Such as AWS_REGION, WATCHRAFT_RETENTION and WATCHRAFT_RECIPIENT.
+  env: {}
+
 # For the Prometheus operator.
 monitoring:
   enabled: false

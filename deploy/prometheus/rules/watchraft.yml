@@ -209,6 +209,30 @@ groups:
           description: "Reads and watches at {{ $labels.instance }} show the state of then. Writes through it fail if the upstream cannot be reached."
           runbook: docs/alerts.md#replicabehind
 
+  - name: watchraft.archive
+    rules:
+      - alert: ArchiveBehind
+        # The second line is for an archiver that has stopped reporting, even if its target is gone; the third for one that never has.
+        expr: |
+          watchraft_archive_lag_seconds > 120
+            or (max by (job) (max_over_time(watchraft_archive_lag_seconds[1d])) unless on (job) watchraft_archive_lag_seconds)
+            or up{job="archive"} == 0 unless on (job) max_over_time(watchraft_archive_lag_seconds[1d])
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "The archive of job {{ $labels.job }} is not current"
+          description: "Changes of the last minutes are in no backup. The archiver is down, or cannot reach its target or the cluster."
+          runbook: docs/alerts.md#archivebehind
+
+      - alert: ArchiveBaseFailing
+        expr: increase(watchraft_archive_errors_total{source="base"}[15m]) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot take a base snapshot"
+          description: "Changes are still archived, but nothing expires, and a restore takes longer and has older users."
+          runbook: docs/alerts.md#archivebasefailing
+
   - name: watchraft.process
     rules:
       - alert: EventLoopHeld

@@ -361,6 +361,34 @@ tests:
       - { eval_time: 3m, expr: *firing, exp_samples: [] }
       - { eval_time: 8m, expr: *firing, exp_samples: [{ labels: '{alertname="ReplicaBehind"}', value: 1 }] }
 
+  - name: ArchiveBehind, when it lags and when it is gone; not for a restart
+    interval: 1m
+    input_series:
+      - *up1
+      - { series: 'watchraft_archive_lag_seconds{job="archive", instance="a1"}', values: "3x4 stale _ 3x4 60+60x9 3x9 stale" }
+    promql_expr_test:
+      - { eval_time: 6m, expr: *firing, exp_samples: [] }
+      - { eval_time: 20m, expr: *firing, exp_samples: [{ labels: '{alertname="ArchiveBehind"}', value: 1 }] }
+      - { eval_time: 30m, expr: *firing, exp_samples: [] }
+      - { eval_time: 40m, expr: *firing, exp_samples: [{ labels: '{alertname="ArchiveBehind"}', value: 1 }] }
+
+  - name: ArchiveBehind, when the archiver has never started
+    interval: 1m
+    input_series:
+      - *up1
+      - { series: 'up{job="archive", instance="a1"}', values: "0x10" }
+    promql_expr_test:
+      - { eval_time: 5m, expr: *firing, exp_samples: [{ labels: '{alertname="ArchiveBehind"}', value: 1 }] }
+
+  - name: ArchiveBaseFailing, after an hour of failures
+    interval: 1m
+    input_series:
+      - *up1
+      - { series: 'watchraft_archive_errors_total{job="archive", instance="a1", source="base"}', values: "0+1x90" }
+    promql_expr_test:
+      - { eval_time: 50m, expr: *firing, exp_samples: [] }
+      - { eval_time: 70m, expr: *firing, exp_samples: [{ labels: '{alertname="ArchiveBaseFailing"}', value: 1 }] }
+
   - name: RepairsRepeat, at the third rejoin in an hour under any leader; not for two, nor for compactions
     interval: 1m
     input_series:

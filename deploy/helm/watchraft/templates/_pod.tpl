@@ -1,4 +1,4 @@
-{{/* The parts that the pods of members and replicas share. */}}
+{{/* The parts that the pods of members, replicas and the archiver share. */}}
 
 {{- define "watchraft.clientScheme" -}}
 {{ if .Values.tls.client.secretName }}https{{ else }}http{{ end }}
@@ -44,17 +44,38 @@ priorityClassName: {{ quote . }}
 {{- end }}
 {{- end }}
 
-{{- define "watchraft.container" -}}
-{{- $port := include "watchraft.httpPort" . -}}
+{{- define "watchraft.image" -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
 {{- with .Values.image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
+securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+{{- end }}
+
+{{- define "watchraft.container" -}}
+{{- $port := include "watchraft.httpPort" . -}}
+{{ include "watchraft.image" . }}
 # It serves only when it has found the others and read its log, which may take long.
 startupProbe: { httpGet: { path: /readyz, port: {{ $port }} }, periodSeconds: 5, failureThreshold: 360 }
 readinessProbe: { httpGet: { path: /readyz, port: {{ $port }} }, periodSeconds: 5, timeoutSeconds: 4 }
 livenessProbe: { httpGet: { path: /livez, port: {{ $port }} }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
-securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+{{- end }}
+
+{{/* The arguments with which a replica or the archiver reaches the members. */}}
+{{- define "watchraft.upstreamArgs" -}}
+{{- $scheme := include "watchraft.clientScheme" . }}
+{{- $upstream := list }}
+{{- range until (int .Values.size) }}
+{{- $upstream = append $upstream (printf "%s://%s-%d.%s-members:2379" $scheme $.Release.Name . $.Release.Name) }}
+{{- end -}}
+- --upstream={{ join "," $upstream }}
+{{- if .Values.tls.client.secretName }}
+- --upstream-trusted-ca-file=/etc/watchraft/client/ca.crt
+{{- if .Values.tls.client.requireCertificate }}
+- --upstream-cert-file=/etc/watchraft/client/tls.crt
+- --upstream-key-file=/etc/watchraft/client/tls.key
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- define "watchraft.clientTlsEnv" -}}

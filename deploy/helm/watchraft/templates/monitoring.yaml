@@ -5,15 +5,18 @@
 {{- if .Values.replicas.count }}
 {{- $_ := set $jobs "replica" (printf "%s-replicas" .Release.Name) }}
 {{- end }}
+{{- if .Values.archive.to }}
+{{- $_ := set $jobs "archive" (printf "%s-archive" .Release.Name) }}
+{{- end }}
 {{- range $job, $name := $jobs }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata: { name: {{ $name }}, labels: {{ toJson $labels }} }
 spec:
-  selector: { matchLabels: { app: {{ $name }}, serves: clients } }
+  selector: { matchLabels: { app: {{ $name }}{{ if ne $job "archive" }}, serves: clients{{ end }} } }
   endpoints:
-    - port: {{ include "watchraft.httpPort" $ }}
+    - port: {{ eq $job "archive" | ternary "metrics" (include "watchraft.httpPort" $) }}
       interval: {{ $.Values.monitoring.interval }}
       relabelings:
         - { targetLabel: job, replacement: {{ $job }} }

@@ -1,10 +1,6 @@
 {{- if .Values.replicas.count }}
 {{- $name := printf "%s-replicas" .Release.Name }}
 {{- $scheme := include "watchraft.clientScheme" . }}
-{{- $upstream := list }}
-{{- range until (int .Values.size) }}
-{{- $upstream = append $upstream (printf "%s://%s-%d.%s-members:2379" $scheme $.Release.Name . $.Release.Name) }}
-{{- end }}
 apiVersion: v1
 kind: Service
 metadata: { name: {{ $name }}, labels: { app: {{ $name }}, serves: clients } }
@@ -28,14 +24,7 @@ spec:
           {{- include "watchraft.container" . | nindent 10 }}
           args:
             - replica
-            - --upstream={{ join "," $upstream }}
-            {{- if .Values.tls.client.secretName }}
-            - --upstream-trusted-ca-file=/etc/watchraft/client/ca.crt
-            {{- if .Values.tls.client.requireCertificate }}
-            - --upstream-cert-file=/etc/watchraft/client/tls.crt
-            - --upstream-key-file=/etc/watchraft/client/tls.key
-            {{- end }}
-            {{- end }}
+            {{- include "watchraft.upstreamArgs" . | nindent 12 }}
           ports:
             - { name: client, containerPort: 2379 }
             {{- if .Values.tls.client.secretName }}
