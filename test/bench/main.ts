@@ -17,6 +17,7 @@ import { hasH2Load } from './load-h2load.ts';
 import { describeMachine, loadAverage } from './machine.ts';
 import { pageOf, rowsOf, tableOf, timesOf, withTable } from './report.ts';
 import type { Work } from './work.ts';
+import { archive } from './work-archive.ts';
 import { cluster } from './work-cluster.ts';
 import { consolePages } from './work-console.ts';
 import { embedded } from './work-embedded.ts';
@@ -66,6 +67,7 @@ const WORKS_ON_REQUEST: readonly Work[] = [
   ...valueSizes,
   soak,
   snapshots,
+  archive,
   million,
   size,
   replica,
