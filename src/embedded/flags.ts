@@ -24,7 +24,7 @@ export interface ServerFlags {
   readonly quotaMemoryBytes?: number | undefined;
   /** Memory for the large responses of all clients; 0: an eighth of all. Default: 0. */
   readonly quotaResponseBytes?: number | undefined;
-  /** Memory for cached values; 0: a 32nd of all, up to 64 MiB. Default: 0. */
+  /** Memory for cached values; 0: a 32nd of all, up to 32 MiB. Default: 0. */
   readonly backendCacheBytes?: number | undefined;
   /** Most operations in a transaction. Default: 128. */
   readonly maxTxnOps?: number | undefined;

@@ -2,7 +2,7 @@
 
 import { assert, type Bytes, EMPTY_BYTES, type Key } from '../base/index.ts';
 import type { Event, PinnedRevision } from './event.ts';
-import { decodeKeyValue, encodeKeyValue, isRevisionMark } from './key-value.ts';
+import { decodeKeyValue, encodeKeyValue } from './key-value.ts';
 import type { StoreState } from './state.ts';
 
 const NO_EVENTS: readonly Event[] = [];
@@ -79,9 +79,4 @@ export function pinRevision(state: StoreState, main: number): PinnedRevision {
  */
 export function encodeTombstone(key: Key, modRevision: number): Bytes {
   return encodeKeyValue({ key, createRevision: 0, modRevision, version: 0, value: EMPTY_BYTES, lease: 0n });
-}
-
-/** Whether a record is a tombstone. */
-export function isTombstone(record: Bytes): boolean {
-  return !isRevisionMark(record) && decodeKeyValue(record).modRevision === 0;
 }

@@ -15,7 +15,6 @@ export type { PeerEndpoint } from './membership/peer-endpoint.ts';
 export { Node } from './node.ts';
 export type { NodeIdentity, NodeObserver, NodeSettings, RepairSettings } from './node-parts.ts';
 export { IndexWaiters } from './read/index-waiters.ts';
-export type { Reads } from './read/reader.ts';
 export { Reader } from './read/reader.ts';
 export { ResponseBudget } from './read/response-budget.ts';
 export { runWithRejoin, type Start, type Volume } from './repair/rejoin.ts';

@@ -1,7 +1,7 @@
 /** The member as the services see it. */
 
 import type { Author, AuthStore } from '../auth/index.ts';
-import type { Bytes, ErrorCode, KeysInOrder } from '../base/index.ts';
+import type { Bytes, Clock, ErrorCode, KeysInOrder } from '../base/index.ts';
 import type { InternalKind, LeaseTime } from '../codec/index.ts';
 import type { Leases } from '../lease/index.ts';
 import type {
@@ -13,11 +13,11 @@ import type {
   MachineRequest,
   MachineResult,
 } from '../machine/index.ts';
-import type { RangeOperation, RangeResult } from '../mvcc/index.ts';
+import type { RangeOperation, RangeResult, RangeView, TxnOperation, TxnResult } from '../mvcc/index.ts';
 import type { SavedSnapshot } from '../snapshot/index.ts';
 import type { AuthTracker } from './auth/auth-tracker.ts';
 import type { DiskStatus } from './quota/disk-space.ts';
-import type { Reads } from './read/reader.ts';
+import type { ResponseBudget } from './read/response-budget.ts';
 import type { RepairStatus } from './repair/repair-journal.ts';
 
 export type { LeaseTime } from '../codec/index.ts';
@@ -120,6 +120,23 @@ export interface LeaseAccess {
   keysOf(id: bigint): KeysInOrder;
   /** All leases, as this member has applied them. */
   readonly here: Pick<Leases, 'size' | 'exists' | 'after'>;
+}
+
+/** What the services need to read a store and to build large responses. */
+export interface Reads {
+  readonly budget: ResponseBudget;
+  readonly clock: Clock;
+  /** Throws RequestError futureRevision, compacted. */
+  view(operation: RangeOperation): RangeView;
+  /**
+   * Evaluates a transaction that only reads, at one revision. `use` gets the result before anything else can run, so
+   * that it can retain the views. Rejects with RequestError.
+   */
+  txn<T>(operation: TxnOperation, use: (result: TxnResult) => T | Promise<T>): Promise<T>;
+  /** Keeps the views readable, through compactions and a snapshot, until the returned function is called. */
+  retain(views: readonly RangeView[]): () => void;
+  /** To be called for each range of a client, with its latency. */
+  observe(seconds: number, ok: boolean): void;
 }
 
 /** What members and replicas have in common: a store that clients can read. Methods reject with a RequestError. */

@@ -36,7 +36,7 @@ import { AutoCompaction, proposeCompaction } from './maintenance/auto-compaction
 import { Compactor } from './maintenance/compactor.ts';
 import { Defragmentation } from './maintenance/defragmentation.ts';
 import { snapshotForBackup, snapshotForPeer } from './maintenance/take-snapshot.ts';
-import type { ClusterMember, HashAt, Member, MemberStatus, Outcome, Proposal } from './member.ts';
+import type { ClusterMember, HashAt, Member, MemberStatus, Outcome, Proposal, Reads } from './member.ts';
 import { ClusterEventLog } from './membership/cluster-event-log.ts';
 import { DataLostError, MemberRemovedError } from './membership/exclusion.ts';
 import { KnownPeers } from './membership/known-peers.ts';
@@ -49,7 +49,7 @@ import { DiskFullTransfer } from './quota/disk-full-transfer.ts';
 import { DiskSpace, type StoredPart } from './quota/disk-space.ts';
 import { MemoryQuota } from './quota/memory-quota.ts';
 import { Quota } from './quota/quota.ts';
-import { Reader, type Reads } from './read/reader.ts';
+import { Reader } from './read/reader.ts';
 import { RepairJournal } from './repair/repair-journal.ts';
 
 /** Slow applies that are logged. */

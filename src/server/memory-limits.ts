@@ -1,7 +1,7 @@
 /**
  * Divides the memory of the machine, or of the container, among all that a server keeps in it:
  *
- *     2 GiB     process 160 MiB | cache 64 | log 64 | responses 256 | connections 256 | data 624 | data again 624
+ *     2 GiB     process 160 MiB | cache 32 | log 64 | responses 256 | connections 256 | data 640 | data again 640
  *
  * The data gets half of what is left, because it may double: see node/quota/memory-quota.ts. docs/sizing.md has the
  * measurements.
@@ -26,7 +26,7 @@ interface Share {
   readonly bytesMax: number;
 }
 
-const CACHE: Share = { fraction: 1 / 32, bytesMin: 4 * MIB, bytesMax: 64 * MIB };
+const CACHE: Share = { fraction: 1 / 32, bytesMin: 4 * MIB, bytesMax: 32 * MIB };
 const CATCH_UP: Share = { fraction: 1 / 32, bytesMin: 4 * MIB, bytesMax: 64 * MIB };
 const RESPONSES: Share = { fraction: 1 / 8, bytesMin: 16 * MIB, bytesMax: 2048 * MIB };
 const CONNECTIONS: Share = { fraction: 1 / 8, bytesMin: 32 * MIB, bytesMax: 1024 * MIB };

@@ -40,6 +40,8 @@ const PUTS_PER_TXN = 128;
 const TXNS_IN_FLIGHT = 8;
 
 const ALL = { key: Buffer.from('k/'), range_end: Buffer.from('k0') };
+const { SortOrder, SortTarget } = pb.RangeRequest;
+const SORT_TARGETS = [SortTarget.KEY, SortTarget.VERSION, SortTarget.CREATE, SortTarget.MOD, SortTarget.VALUE];
 const VALUE = Buffer.alloc(32, 'v');
 const keyAt = (index: number): Buffer => Buffer.from(`k/${String(index).padStart(9, '0')}`);
 /** Every eighth key has the lease. */
@@ -131,7 +133,7 @@ async function fill(member: Member): Promise<number> {
 async function readEverything(member: Member, keys: number): Promise<void> {
   const tooLarge = `more than the ${RESPONSE_BYTES} bytes of --quota-response-bytes; read it in pages with \`limit\`, or use RangeStream`;
   await expect(member.range({})).rejects.toThrow(new RegExp(`^${Status.resourceExhausted}: .*${tooLarge}`));
-  await expect(member.range({ sort_order: 2 })).rejects.toThrow(tooLarge);
+  await expect(member.range({ sort_order: SortOrder.DESCEND })).rejects.toThrow(tooLarge);
   await expect(member.txn({ success: [{ request_range: ALL }] })).rejects.toThrow(tooLarge);
   const json = await member.json('range', {});
   expect([json.status, await json.text()]).toEqual([429, expect.stringContaining(tooLarge)]);
@@ -139,7 +141,7 @@ async function readEverything(member: Member, keys: number): Promise<void> {
 
   // The pages must wait for each other.
   const pages = await Promise.all(
-    [0, 1, 2, 3, 4].map((sort_target) => member.range({ limit: PAGE_KEYS, sort_target, sort_order: 1 })),
+    SORT_TARGETS.map((sort_target) => member.range({ limit: PAGE_KEYS, sort_target, sort_order: SortOrder.ASCEND })),
   );
   expect(pages.map(({ kvs, count }) => [kvs.length, Number(count)])).toEqual(pages.map(() => [PAGE_KEYS, keys]));
   const { kvs } = (await (await member.json('range', { limit: PAGE_KEYS })).json()) as { kvs: unknown[] };
@@ -166,7 +168,7 @@ async function deleteEverything(member: Member, keys: number): Promise<void> {
   const { succeeded, responses } = await member.txn({
     compare: [{ ...ALL, target: pb.Compare.CompareTarget.VALUE, value: VALUE }],
     success: [
-      { request_range: { ...ALL, keys_only: true, sort_order: 2 } },
+      { request_range: { ...ALL, keys_only: true, sort_order: SortOrder.DESCEND } },
       { request_delete_range: { ...ALL, prev_kv: true } },
       { request_range: ALL },
     ],

@@ -16,8 +16,8 @@ function limitsOf(machineMib: number, flags: Partial<MemoryFlags> = {}): number[
 test.each([
   [256, [32, 32, 32, 8]],
   [512, [96, 64, 64, 16]],
-  [2048, [624, 256, 256, 64]],
-  [8192, [2928, 1024, 1024, 64]],
+  [2048, [640, 256, 256, 32]],
+  [8192, [2944, 1024, 1024, 32]],
 ])('%i MiB of memory are divided as docs/sizing.md says', (machineMib, expected) => {
   expect(limitsOf(machineMib)).toEqual(expected);
 });

@@ -69,7 +69,7 @@ const MEMBER: readonly Flag[] = [
   ),
   writtenAs(
     'bytes',
-    used('backend-cache-bytes', 'unsigned', '0', 'Memory for cached values; 0: a 32nd of all, up to 64 MiB.'),
+    used('backend-cache-bytes', 'unsigned', '0', 'Memory for cached values; 0: a 32nd of all, up to 32 MiB.'),
   ),
   idle('backend-bbolt-freelist-type', 'string', 'map', 'Free list of the store.', 'the store has none'),
   idle(

@@ -19,14 +19,11 @@ import type { AppliedState } from '../apply/applied-state.ts';
 import type { Applier } from '../apply/applier.ts';
 import type { ReplicatedLog } from '../log/log.ts';
 import { StoreHash } from '../maintenance/store-hash.ts';
-import type { HashAt } from '../member.ts';
+import type { HashAt, Reads } from '../member.ts';
 import { ResponseBudget } from './response-budget.ts';
 
 /** Pause between two looks whether reads have ended. */
 const LOOK_MS = 20;
-
-/** What the KV service needs to read a store and to build responses. */
-export type Reads = Pick<Reader, 'budget' | 'clock' | 'observe' | 'retain' | 'txn' | 'view'>;
 
 export interface ReaderOptions {
   /** --quota-response-bytes */
@@ -39,13 +36,12 @@ export interface ReaderOptions {
   readonly observe: (seconds: number, ok: boolean) => void;
 }
 
-export class Reader {
+export class Reader implements Reads {
   readonly budget: ResponseBudget;
   readonly clock: Clock;
   readonly #log: ReaderOptions['log'];
   readonly #applier: ReaderOptions['applier'];
   readonly #state: ReaderOptions['state'];
-  /** To be called for each range of a client, with its latency. */
   readonly observe: ReaderOptions['observe'];
   /** The request that this tick's reads share, until it is sent. */
   #round: Promise<void> | undefined;
@@ -93,12 +89,10 @@ export class Reader {
     await this.#applier.reached(await this.#log.readIndex());
   }
 
-  /** Throws RequestError futureRevision, compacted. */
   view(operation: RangeOperation): RangeView {
     return this.#state.store.view(operation);
   }
 
-  /** Keeps the views readable, through compactions and a snapshot, until the returned function is called. */
   retain(views: readonly RangeView[]): () => void {
     const unpins = views.map((view) => view.pin());
     this.#open.add(unpins);
@@ -113,10 +107,6 @@ export class Reader {
     return await this.#inSlices(collectRange(this.view(operation)), (result) => result);
   }
 
-  /**
-   * Evaluates a transaction that only reads, at one revision. `use` gets the result before anything else can run, so
-   * that it can retain the views. Rejects with RequestError.
-   */
   txn<T>(operation: TxnOperation, use: (result: TxnResult) => T | Promise<T>): Promise<T> {
     return this.#inSlices(this.#state.store.readTxnSteps(operation), use);
   }
