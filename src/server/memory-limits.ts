@@ -1,7 +1,7 @@
 /**
  * Divides the memory of the machine, or of the container, among all that a server keeps in it:
  *
- *     2 GiB     process 160 MiB | cache 32 | log 64 | responses 256 | connections 256 | data 640 | data again 640
+ *     2 GiB     process 256 MiB | cache 32 | log 64 | responses 256 | connections 128 | data 656 | data again 656
  *
  * The data gets half of what is left, because it may double: see node/quota/memory-quota.ts. docs/sizing.md has the
  * measurements.
@@ -13,7 +13,7 @@ import type { NodeSettings } from '../node/index.ts';
 
 const MIB = 1024 * 1024;
 /** Code, V8's heap, the log since the last checkpoint, LevelDB's buffers, and garbage that is not collected yet. */
-const PROCESS_BYTES = 160 * MIB;
+const PROCESS_BYTES = 256 * MIB;
 /** The data's part where there is hardly more memory than the process takes. */
 const DATA_FRACTION_MIN = 1 / 8;
 /** The part of V8's heap that very long keys may fill. As much must stay free for garbage collection. */
@@ -29,7 +29,7 @@ interface Share {
 const CACHE: Share = { fraction: 1 / 32, bytesMin: 4 * MIB, bytesMax: 32 * MIB };
 const CATCH_UP: Share = { fraction: 1 / 32, bytesMin: 4 * MIB, bytesMax: 64 * MIB };
 const RESPONSES: Share = { fraction: 1 / 8, bytesMin: 16 * MIB, bytesMax: 2048 * MIB };
-const CONNECTIONS: Share = { fraction: 1 / 8, bytesMin: 32 * MIB, bytesMax: 1024 * MIB };
+const CONNECTIONS: Share = { fraction: 1 / 16, bytesMin: 32 * MIB, bytesMax: 1024 * MIB };
 
 /** The flags as they are given: 0 for the default. */
 export interface MemoryFlags {

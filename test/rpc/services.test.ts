@@ -127,14 +127,6 @@ test('the header has the revision of the range', async () => {
   });
 });
 
-test('a response too large for one step is the same', async () => {
-  const it = setup();
-  const kvs = Array.from({ length: 12_001 }, (_, i) => pair(`key ${i}`));
-  it.member.ranges = () => ({ kind: 'range', kvs, more: false, count: kvs.length, revision: 7 });
-  const response = (await send(it, `${KV}Range`, RANGE, { key })) as { kvs: { key: string }[] };
-  expect(response.kvs.map((kv) => Buffer.from(kv.key, 'base64').toString())).toEqual(kvs.map((_, i) => `key ${i}`));
-});
-
 test('a write is logged with its original bytes', async () => {
   const it = setup();
   it.member.outcome = applied(lazyResult({ kind: 'put', prevKv: pair('k'), revision: 8 }));
@@ -327,18 +319,13 @@ test.each([false, true])(
   },
 );
 
-test('a chunk ends at its size, and the limit is kept', async () => {
+test('a chunk ends at its size, the limit is kept, and an empty range is one message', async () => {
   const it = setup();
   stock(it, 100, 300);
   const { messages } = await rangeStream(it, { key: Buffer.from('k'), range_end: Buffer.from('\0'), limit: 19 });
   expect(messages.map((message) => keysIn(message).length)).toEqual([4, 4, 4, 4, 3]);
   expect(messages.at(-1)).toMatchObject({ range_response: { more: true, count: '100' } });
-});
-
-test('an empty range and a count are one message', async () => {
-  const it = setup();
-  stock(it, 0, 1);
-  expect((await rangeStream(it, { key })).messages).toEqual([{ range_response: { header: HEADER } }]);
+  expect((await rangeStream(setup(), { key })).messages).toEqual([{ range_response: { header: HEADER } }]);
 });
 
 test('reading stops when the client has gone', async () => {

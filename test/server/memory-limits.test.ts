@@ -15,15 +15,15 @@ function limitsOf(machineMib: number, flags: Partial<MemoryFlags> = {}): number[
 
 test.each([
   [256, [32, 32, 32, 8]],
-  [512, [96, 64, 64, 16]],
-  [2048, [640, 256, 256, 32]],
-  [8192, [2944, 1024, 1024, 32]],
+  [512, [64, 64, 32, 16]],
+  [2048, [656, 256, 128, 32]],
+  [8192, [3152, 1024, 512, 32]],
 ])('%i MiB of memory are divided as docs/sizing.md says', (machineMib, expected) => {
   expect(limitsOf(machineMib)).toEqual(expected);
 });
 
 test('what a flag adds to a cache or to responses is taken from the data', () => {
-  expect(limitsOf(2048, { cacheBytes: 164 * MIB, responseQuotaBytes: 356 * MIB })).toEqual([524, 356, 256, 164]);
+  expect(limitsOf(2048, { cacheBytes: 164 * MIB, responseQuotaBytes: 356 * MIB })).toEqual([540, 356, 128, 164]);
 });
 
 test('the quota of the data can be set and turned off', () => {
