@@ -16,7 +16,7 @@ export default defineConfig({
     projects: Object.entries(VERSIONS).map(([name, version]) => ({
       extends: true,
       test: {
-        name,
+        name: `etcd-${name}`,
         include: [FILES],
         env: { WATCHRAFT_TEST_UPSTREAM: 'etcd', ...(version && { WATCHRAFT_ETCD_VERSION: version }) },
         setupFiles: SETUP,
