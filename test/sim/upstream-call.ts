@@ -6,8 +6,8 @@
  *               message <-- carried ------ write      at most MESSAGES_MAX in flight, as a window allows
  */
 
-import { type Bytes, below, type Prng, Status } from '../../src/base/index.ts';
-import { collected, joined } from '../../src/codec/index.ts';
+import { assert, type Bytes, below, type Prng, Status } from '../../src/base/index.ts';
+import { collected, isStreamed, joined } from '../../src/codec/index.ts';
 import type { ConnectionCall, WireConnection } from '../../src/replica/upstream/connection.ts';
 import type {
   CallContext,
@@ -238,6 +238,7 @@ class ServedCall implements CallContext, DuplexStream {
   cancelled = false;
   readonly #client: CallListener;
   readonly #onCancelled: (() => void)[] = [];
+  #failed: (error: unknown) => void = () => undefined;
   #onEnded: () => void = () => undefined;
   #onMessage: (message: Bytes) => void = () => undefined;
   #onHalfClose: () => void = () => undefined;
@@ -248,6 +249,8 @@ class ServedCall implements CallContext, DuplexStream {
   #waiting: (() => void)[] = [];
   #inFlight = 0;
   #isFull = false;
+  /** True while the parts of a streamed message are produced. */
+  #isCollecting = false;
 
   constructor(method: string, metadata: CallMetadata, client: CallListener) {
     this.method = method;
@@ -258,6 +261,7 @@ class ServedCall implements CallContext, DuplexStream {
   begin({ methods, statusOf }: MemoryConnectionOptions): void {
     const method = methods.get(this.method);
     const failed = (error: unknown): void => this.end(statusOf(error));
+    this.#failed = failed;
     if (method === undefined) this.end({ code: Status.unimplemented, message: this.method });
     else if (method.kind === 'duplex') this.#guard(() => method.handler(this, this), failed);
     else if (method.kind === 'unary') {
@@ -289,7 +293,7 @@ class ServedCall implements CallContext, DuplexStream {
 
   wasRead(messages: number): void {
     this.#inFlight -= messages;
-    if (!this.#isFull || this.#inFlight > MESSAGES_MAX / 2) return;
+    if (this.#isCollecting || !this.#isFull || this.#inFlight > MESSAGES_MAX / 2) return;
     this.#isFull = false;
     this.#onWritable();
   }
@@ -298,6 +302,12 @@ class ServedCall implements CallContext, DuplexStream {
 
   write(message: Message): boolean {
     if (this.#isOver) return false;
+    assert(!this.#isCollecting, 'a write while a streamed message is being sent');
+    if (isStreamed(message)) {
+      this.#isCollecting = true;
+      void this.#writeCollected(message);
+      return false;
+    }
     this.#inFlight++;
     this.#client.message(copyOf(message));
     this.#isFull = this.#inFlight >= MESSAGES_MAX;
@@ -346,6 +356,18 @@ class ServedCall implements CallContext, DuplexStream {
       if (next === undefined) return;
       next();
     }
+  }
+
+  async #writeCollected(message: Message): Promise<void> {
+    let whole: Message;
+    try {
+      whole = await collected(message);
+    } catch (error) {
+      this.#failed(error);
+      return;
+    }
+    this.#isCollecting = false;
+    if (this.write(whole)) this.#onWritable();
   }
 
   #inOrder(what: () => void): void {
