@@ -10,7 +10,7 @@
 import type { Entry, Position } from '../../raft/index.ts';
 
 /** A checkpoint is due after this many logged bytes, whatever the number of entries. It bounds the log in memory. */
-export const CHECKPOINT_BYTES: number = 32 * 1024 * 1024;
+export const CHECKPOINT_BYTES: number = 16 * 1024 * 1024;
 
 export interface CheckpointerOptions {
   /** Entries applied between two checkpoints (--snapshot-count). */

@@ -11,7 +11,7 @@ export type Level = ClassicLevel<string, Uint8Array>;
 /** Rows and bytes in one chunk of a scan. Writes wait while it is read, for a few milliseconds. */
 const SCAN_ROWS = 1000;
 const SCAN_BYTES = 1024 * 1024;
-/** LevelDB's own cache of blocks. Small: RecordCache stands before it. */
+/** LevelDB's own cache of blocks. It serves repeated reads of large values; RecordCache has the small ones. */
 const BLOCK_CACHE_BYTES = 8 * 1024 * 1024;
 /** How much is collected in memory, and in one log file, before it becomes a table file. */
 export const WRITE_BUFFER_BYTES: number = 8 * 1024 * 1024;
@@ -21,6 +21,7 @@ export function levelAt(path: string, createIfMissing: boolean): Level {
   return new ClassicLevel<string, Uint8Array>(path, {
     keyEncoding: 'utf8',
     valueEncoding: 'view',
+    // Snappy halves the tables of typical objects. It passes quickly over encrypted ones, which are stored as they are.
     compression: true,
     cacheSize: BLOCK_CACHE_BYTES,
     writeBufferSize: WRITE_BUFFER_BYTES,
