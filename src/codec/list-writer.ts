@@ -10,7 +10,7 @@
 
 import { type Bytes, EMPTY_BYTES, present } from '../base/index.ts';
 import { CHUNK_BYTES_MAX, returnChunks, takeChunk } from './chunk-pool.ts';
-import type { Pieces } from './proto-writer.ts';
+import type { Fragments } from './proto-writer.ts';
 
 /** The first buffers are small, because most responses are. */
 const FIRST_BUFFER_BYTES = 128;
@@ -90,7 +90,7 @@ export class ListWriter {
    * Takes the next closed pieces, until they have `bytesMax` bytes or none is left. `frames` has all frames of the
    * message. The receiver returns the chunks to the pool.
    */
-  take(frames: readonly Bytes[], bytesMax: number = Number.POSITIVE_INFINITY): Pieces {
+  take(frames: readonly Bytes[], bytesMax: number = Number.POSITIVE_INFINITY): Fragments {
     const pieces: Bytes[] = [];
     for (let bytes = 0; bytes < bytesMax && this.hasPieces; ) {
       const written = this.#pieces[this.#taken] as Bytes;

@@ -16,9 +16,9 @@ import { assert, type Bytes } from '../base/index.ts';
 import { CHUNK_BYTES_MAX, takeChunk } from './chunk-pool.ts';
 
 /** A message as one array, or as fragments to be sent one after the other. */
-export type EncodedMessage = Bytes | Pieces;
+export type EncodedMessage = Bytes | Fragments;
 
-export interface Pieces extends ReadonlyArray<Bytes> {
+export interface Fragments extends ReadonlyArray<Bytes> {
   /**
    * The pool chunks that hold the fragments, for a message that is sent once. The sender takes them out and returns
    * them.
@@ -30,7 +30,7 @@ export interface Pieces extends ReadonlyArray<Bytes> {
  * A message whose length is known, and whose bytes are produced while it is sent. It has no fragments of its own. The
  * server pulls the parts at the client's pace, and stops when the call ends, possibly before the first part.
  */
-export interface StreamedMessage extends Pieces {
+export interface StreamedMessage extends Fragments {
   readonly streamedBytes: number;
   readonly parts: AsyncIterable<EncodedMessage>;
 }
@@ -48,7 +48,7 @@ export function isStreamed(message: EncodedMessage): message is StreamedMessage 
 export async function collected(message: EncodedMessage): Promise<EncodedMessage> {
   if (!isStreamed(message)) return message;
   const fragments: Bytes[] = [];
-  for await (const part of message.parts) for (const fragment of piecesOf(part)) fragments.push(fragment);
+  for await (const part of message.parts) for (const fragment of fragmentsOf(part)) fragments.push(fragment);
   return fragments;
 }
 
@@ -247,7 +247,7 @@ export function joined(message: EncodedMessage): Bytes {
 }
 
 /** The message as fragments. */
-export function piecesOf(message: EncodedMessage): readonly Bytes[] {
+export function fragmentsOf(message: EncodedMessage): readonly Bytes[] {
   assert(!isStreamed(message), 'a streamed message must be collected first');
   return message instanceof Uint8Array ? [message] : message;
 }

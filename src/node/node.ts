@@ -257,7 +257,7 @@ export class Node implements Member, LogOwner {
     // A checkpoint has found the disk full. The next entry starts another one.
     if (error instanceof BackendFailedError && error.isOutOfSpace) return undefined;
     if (!this.#isPublished) return this.failed(error);
-    this.#proposer.refuse('logFailed');
+    this.#proposer.rejectNew('logFailed');
     this.#space.failed('store');
     this.#parts.logger.error('the store cannot be written: writes are refused until the member is restarted', {
       error: error.message,

@@ -107,7 +107,7 @@ test('rejecting new proposals does not affect pending ones; stopping does', asyn
   const { proposer } = setUp();
   const first = proposer.propose(PUT);
   const second = failure(proposer.propose(PUT));
-  proposer.refuse('logFailed');
+  proposer.rejectNew('logFailed');
   expect((await failure(proposer.propose(PUT))).code).toBe('logFailed');
   proposer.settle(100, DONE);
   expect(await first).toEqual(DONE);

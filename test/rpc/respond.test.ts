@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { type Bytes, Status, type Steps } from '../../src/base/index.ts';
-import { collected, isStreamed, joined, type ListWriter, piecesOf } from '../../src/codec/index.ts';
+import { collected, fragmentsOf, isStreamed, joined, type ListWriter } from '../../src/codec/index.ts';
 import { ResponseBudget } from '../../src/node/index.ts';
 import { respond } from '../../src/rpc/response/respond.ts';
 import type { Message } from '../../src/wire/index.ts';
@@ -104,7 +104,7 @@ test('the response to a write is sent whatever its size, without waiting and in 
   expect([server.budget.usedBytes, server.retained]).toEqual([900_000, 1]);
   if (!isStreamed(response)) throw new Error('not streamed');
   const parts: Bytes[] = [];
-  for await (const part of response.parts) parts.push(Buffer.concat(piecesOf(part)));
+  for await (const part of response.parts) parts.push(Buffer.concat(fragmentsOf(part)));
   expect(Math.max(...parts.map(({ length }) => length))).toBeLessThan(128 * 1024);
   await expectWhole(parts, 250);
   await expectWhole(hog, 90);

@@ -246,6 +246,7 @@ export class RaftLog implements ReplicatedLog {
     this.#reads.stop();
     // Installing ends with a write to the log. If there is no space for it, the next start writes it.
     this.#options.wal.stopWaiting();
+    // #write reports its failure.
     await this.#installing?.catch(() => undefined);
     await this.#options.wal.close();
   }

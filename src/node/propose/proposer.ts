@@ -167,13 +167,13 @@ export class Proposer {
   canCompact = false;
 
   /** Rejects all new proposals. Pending ones continue. */
-  refuse(code: ErrorCode): void {
+  rejectNew(code: ErrorCode): void {
     this.#rejection ??= code;
   }
 
   /** Rejects new proposals and gives up pending ones. What is in a log may still be applied. */
   stop(): void {
-    this.refuse('stopped');
+    this.rejectNew('stopped');
     this.#sweep?.cancel();
     this.#sweep = undefined;
     for (const pending of this.#pending.values()) this.fail(pending, new RequestError('stopped'));

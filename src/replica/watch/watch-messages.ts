@@ -1,7 +1,7 @@
 /** The watch messages that a split stream sends or rewrites. */
 
 import type { Bytes } from '../../base/index.ts';
-import { type EncodedMessage, ProtoReader, piecesOf } from '../../codec/index.ts';
+import { type EncodedMessage, fragmentsOf, ProtoReader } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import { encodeMessage } from '../../rpc/index.ts';
 
@@ -52,7 +52,7 @@ export function beginsWithEvents(message: EncodedMessage): boolean {
 /** 0 beyond the end. */
 function byteAt(message: EncodedMessage, offset: number): number {
   let at = offset;
-  for (const chunk of piecesOf(message)) {
+  for (const chunk of fragmentsOf(message)) {
     if (at < chunk.length) return chunk[at] as number;
     at -= chunk.length;
   }

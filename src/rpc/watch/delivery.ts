@@ -9,7 +9,7 @@
  */
 
 import { type Bytes, STEP_BYTES, Status } from '../../base/index.ts';
-import { type EncodedMessage, lengthOf, piecesOf, streamedMessage } from '../../codec/index.ts';
+import { type EncodedMessage, fragmentsOf, lengthOf, streamedMessage } from '../../codec/index.ts';
 import type { Scheduler } from '../../scheduler/index.ts';
 import { type EventList, type Watcher, type WatchResponse } from '../../watch/index.ts';
 import { CallError, type Message } from '../../wire/index.ts';
@@ -80,7 +80,7 @@ export class Delivery {
         events = [];
         bytes = 0;
       } else if (position !== undefined) yield;
-      events.push(...piecesOf(chunk.events));
+      events.push(...fragmentsOf(chunk.events));
       bytes += chunk.bytes;
     }
     yield [header, ...events, idField(id)];
@@ -89,7 +89,7 @@ export class Delivery {
   *#whole(response: WatchResponse, { id, prevKv }: Watcher): Messages {
     const header = this.#encoder.header(response.revision);
     const first = this.#chunk(response, 0, prevKv);
-    const head = [header, ...piecesOf(first.events), idField(id)];
+    const head = [header, ...fragmentsOf(first.events), idField(id)];
     if (first.next === undefined) {
       yield head;
       return;

@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from 'vitest';
-import { type EncodedMessage, joined, PIECE_BYTES_MIN, piecesOf } from '../../../src/codec/index.ts';
+import { type EncodedMessage, fragmentsOf, joined, PIECE_BYTES_MIN } from '../../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
 import { ResponseEncoder } from '../../../src/rpc/watch/response-encoder.ts';
 import {
@@ -115,14 +115,14 @@ test('a large value is sent without a copy', () => {
   const [response] = bench.received('x'.repeat(PIECE_BYTES_MIN), [PLAIN_ONE]);
   const pair = response?.list.events[0]?.event.kv;
   const [body] = response === undefined ? [] : bench.bodies([response]);
-  expect(piecesOf(body ?? [])).toContain(pair);
+  expect(fragmentsOf(body ?? [])).toContain(pair);
 });
 
 test('watchers with ids share the body of a response', () => {
   const bench = new Bench();
   const responses = bench.received('v', [PLAIN_ONE]);
   const [body] = bench.bodies(responses);
-  const message = responses.flatMap((response) => piecesOf(bench.encoder.message(response, 300)));
-  expect(piecesOf(message)[0]).toBe(piecesOf(body ?? [])[0]);
+  const message = responses.flatMap((response) => fragmentsOf(bench.encoder.message(response, 300)));
+  expect(fragmentsOf(message)[0]).toBe(fragmentsOf(body ?? [])[0]);
   expect(Number(pb.WatchResponse.decode(joined(message)).watch_id)).toBe(300);
 });

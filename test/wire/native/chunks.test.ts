@@ -2,7 +2,7 @@
 
 import { Duplex } from 'node:stream';
 import { expect, test } from 'vitest';
-import { joined, type Pieces } from '../../../src/codec/index.ts';
+import { type Fragments, joined } from '../../../src/codec/index.ts';
 import { Output } from '../../../src/wire/native/output.ts';
 import { SendQueue } from '../../../src/wire/native/send-queue.ts';
 import { encodeResponse } from '../../support/range-response.ts';
@@ -11,7 +11,7 @@ const HEADER = { clusterId: 1n, memberId: 2n, revision: 3, term: 4 };
 const PREFIX_BYTES = 5;
 
 /** Some 200 KB of KeyValues that hold this number and nothing else. */
-function response(filling: number): Pieces {
+function response(filling: number): Fragments {
   const kvs = Array.from({ length: 1000 }, () => new Uint8Array(200).fill(filling));
   const message = encodeResponse(HEADER, { kind: 'range', kvs, more: false, count: 1000, revision: 3 });
   if (message instanceof Uint8Array) throw new Error('so large a response is in pieces');
@@ -40,7 +40,7 @@ class LazySocket extends Duplex {
   }
 }
 
-function send(socket: Duplex, message: Pieces): Promise<void> {
+function send(socket: Duplex, message: Fragments): Promise<void> {
   const queue = new SendQueue();
   queue.add(message);
   const output = new Output();

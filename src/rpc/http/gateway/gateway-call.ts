@@ -7,9 +7,9 @@
 
 import type { Bytes, Clock, Status, Timer } from '../../../base/index.ts';
 import {
+  fragmentsOf,
   isStreamed,
   lengthOf,
-  piecesOf,
   returnChunks,
   type StreamedMessage,
   streamedMessage,
@@ -243,7 +243,7 @@ export class GatewayCall implements CallContext, DuplexStream {
     const slices = new Slices(this.#clock);
     await this.#sendText(before);
     for await (const part of parts) {
-      for (const piece of piecesOf(part)) {
+      for (const piece of fragmentsOf(part)) {
         for (const text of json.push(piece)) {
           await this.#sendText(text);
           if (!this.isOpen) return;
