@@ -14,6 +14,11 @@ export interface Totals {
   readonly hashSum: number;
 }
 
+export interface BackupSizes {
+  readonly fileBytes: number;
+  readonly recordBytesMax: number;
+}
+
 /** What each job takes and yields. */
 export interface ReadJobs {
   /** The records from a revision on, packed for unpackRecords. */
@@ -22,8 +27,8 @@ export interface ReadJobs {
   totals: { input: undefined; output: Totals };
   /** Undefined after each chunk, and at the end the hash. */
   hash: { input: HashedRecords; output: number | undefined };
-  /** The size of the file, then its chunks. */
-  etcdSnapshot: { input: undefined; output: number | Bytes };
+  /** The sizes, then the chunks of the file. */
+  etcdSnapshot: { input: undefined; output: BackupSizes | Bytes };
   peerSnapshot: { input: undefined; output: Bytes };
 }
 
@@ -60,7 +65,7 @@ export const READ_JOBS: { readonly [N in JobName]: Job<N> } = {
 
   async *etcdSnapshot(snapshot, _input, spare) {
     const { bytes, chunks } = await saveForEtcd(snapshot, spare);
-    yield bytes;
+    yield { fileBytes: bytes, recordBytesMax: await snapshot.recordBytesMax() };
     yield* chunks;
   },
 

@@ -5,6 +5,7 @@ import type { SavedSnapshot } from '../../snapshot/index.ts';
 import { BackendFailedError, type DurableBackend, SnapshotRejectedError } from '../../storage/index.ts';
 import type { TakenSnapshot } from '../log/log.ts';
 import { longRead } from './long-read.ts';
+import type { BackupSizes } from './read-jobs.ts';
 
 /** Rejects like DurableBackend.snapshot. */
 export async function snapshotForPeer(backend: DurableBackend): Promise<TakenSnapshot> {
@@ -26,9 +27,10 @@ export async function snapshotForBackup(backend: DurableBackend): Promise<SavedS
   });
   try {
     const outputs = longRead(snapshot, 'etcdSnapshot', undefined)[Symbol.asyncIterator]();
-    const size = await outputs.next();
+    const { fileBytes, recordBytesMax } = (await outputs.next()).value as BackupSizes;
+    if (snapshot.contents.valueBytesMax === undefined) backend.measured(snapshot, recordBytesMax);
     const chunks = { [Symbol.asyncIterator]: () => outputs as AsyncIterator<Bytes> };
-    return { bytes: size.value as number, chunks, close: () => snapshot.close() };
+    return { bytes: fileBytes, chunks, close: () => snapshot.close() };
   } catch (error) {
     snapshot.close();
     throw error;

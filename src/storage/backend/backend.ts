@@ -78,6 +78,9 @@ export interface DurableBackend extends Backend {
   /** The same for the member's own reads: without states and items, without a limit, and not reported to onSnapshot. */
   records(): Promise<StateSnapshot>;
 
+  /** The KeyValues in this snapshot, which is still open, have exactly this size. It spares later backups a scan. */
+  measured(snapshot: StateSnapshot, keyValueBytes: number): void;
+
   /** Deletes rows of records that were deleted before and have come back (table-lock.ts). The totals do not change. */
   deleteStrays(records: readonly RecordPosition[]): Promise<void>;
   /** A reader of a snapshot has found corruption. The backend fails as if it had found it itself. */

@@ -22,6 +22,7 @@ import {
 import { BatchWriter } from './batch-writer.ts';
 import { DeletedSpace, type KeyRange } from './deleted-space.ts';
 import type { OrderedTable } from './ordered-table.ts';
+import { RecordBytesBound } from './record-bytes-bound.ts';
 import { CACHE_BYTES, RecordCache } from './record-cache.ts';
 import {
   decodeChecked,
@@ -68,6 +69,7 @@ export class RecordBackend implements DurableBackend {
   #applied: Applied;
   readonly #totals: RecordTotals;
   #bytes: number;
+  readonly #bound: RecordBytesBound;
   readonly #deleted: DeletedSpace;
   /** A compaction has finished since the last commit. */
   #hasCompacted = false;
@@ -91,6 +93,7 @@ export class RecordBackend implements DurableBackend {
     this.#applied = found.applied;
     this.#totals = new RecordTotals(found.count, found.hashSum);
     this.#bytes = found.bytes;
+    this.#bound = new RecordBytesBound(found);
     // An earlier run may have left deleted records.
     this.#deleted = new DeletedSpace(Math.max(0, this.sizeBytes() - found.bytes), (ranges) => this.#merge(ranges));
     this.#writer = new BatchWriter(table, {
@@ -156,6 +159,7 @@ export class RecordBackend implements DurableBackend {
     this.#writer.delete(recordKey(main, sub));
     this.#totals.remove(main, sub);
     this.#bytes = Math.max(0, this.#bytes - bytes);
+    if (!(cached instanceof Uint8Array)) this.#bound.guessed(bytes);
     this.#deleted.deleted(main, bytes);
   }
 
@@ -283,7 +287,12 @@ export class RecordBackend implements DurableBackend {
     this.#writer.fail(error);
   }
 
+  measured({ contents: { summary } }: StateSnapshot, keyValueBytes: number): void {
+    this.#bound.measured(summary, keyValueBytes + summary.count * RECORD_HEAD_BYTES);
+  }
+
   defragment(): Promise<void> {
+    this.#bound.defragmented();
     return this.#deleted.defragment(this.sizeBytes(), this.#mark.currentRevision);
   }
 
@@ -353,7 +362,8 @@ export class RecordBackend implements DurableBackend {
     try {
       // The table may have later commits already. Its summary says which.
       const summary = await readSummary(view);
-      return new StateSnapshot(this.#table, { summary, states: withStates ? await copyStates(view) : [] });
+      const states = withStates ? await copyStates(view) : [];
+      return new StateSnapshot(this.#table, { summary, states, valueBytesMax: this.#bound.of(summary) });
     } finally {
       view.close();
     }

@@ -43,6 +43,8 @@ const LENGTHS_BYTES = 8;
 export interface SnapshotContents {
   readonly summary: Summary;
   readonly states: readonly StateChunk[];
+  /** At least the size of the records' values, if it is known (record-bytes-bound.ts). */
+  readonly valueBytesMax: number | undefined;
 }
 
 export class StateSnapshot implements RecordSource {
@@ -51,6 +53,7 @@ export class StateSnapshot implements RecordSource {
   readonly share: (() => TableShare) | undefined;
   readonly #table: RowScanner;
   readonly #closing = new AbortController();
+  #measuredBytes: number | undefined;
   /** The chunk that was read last. Users and roles are over a hundred states, mostly in one chunk. */
   #unpacked: { readonly memory: SharedArrayBuffer; readonly items: readonly Item[] } | undefined;
 
@@ -126,8 +129,15 @@ export class StateSnapshot implements RecordSource {
     }
   }
 
-  /** The summary has only an estimate, so this reads all records. */
+  /** Without a known bound, the first call reads all records, and the result is exact. */
   async recordBytesMax(): Promise<number> {
+    const { summary, valueBytesMax } = this.contents;
+    if (valueBytesMax !== undefined) return valueBytesMax - summary.count * RECORD_HEAD_BYTES;
+    this.#measuredBytes ??= await this.#measure();
+    return this.#measuredBytes;
+  }
+
+  async #measure(): Promise<number> {
     let bytes = 0;
     for await (const rows of this.#table.scan(RECORD_KEYS_FROM, recordKey(this.mark.currentRevision + 1, 0))) {
       this.closed.throwIfAborted();
