@@ -113,8 +113,8 @@ test('a TxnResponse, nested and all, is what the generated class reads back', ()
 });
 
 test('only the last message of a range stream has a header and counts', () => {
-  const pair = mvccpb.KeyValue.encode({ key: Buffer.from('k') }).finish();
-  const list = Buffer.concat([Buffer.of(0x12, pair.length), pair]);
+  const encoded = mvccpb.KeyValue.encode({ key: Buffer.from('k') }).finish();
+  const list = Buffer.concat([Buffer.of(0x12, encoded.length), encoded]);
   const decoded = (h: ResponseHeader | undefined): unknown => {
     const frames = encodeRangeStreamFrames(h, { rows: 1, more: true, count: 9, bytes: list.length });
     return pb.RangeStreamResponse.decode(Buffer.concat(frames.toSpliced(1, 0, list)));

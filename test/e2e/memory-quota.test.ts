@@ -29,23 +29,23 @@ async function fill(client: Client): Promise<number> {
 /** The errors in the member's Status. */
 async function errorsOf(endpoint: string): Promise<readonly string[]> {
   await using client = connect({ endpoints: [endpoint] });
-  const answer = await client.raw('/etcdserverpb.Maintenance/Status', '');
-  return etcdserverpb.StatusResponse.decode(answer).errors;
+  const response = await client.raw('/etcdserverpb.Maintenance/Status', '');
+  return etcdserverpb.StatusResponse.decode(response).errors;
 }
 
 async function disarm(client: Client): Promise<void> {
   const { AlarmAction } = etcdserverpb.AlarmRequest;
-  const ask = async (request: etcdserverpb.IAlarmRequest): Promise<etcdserverpb.AlarmResponse> => {
+  const send = async (request: etcdserverpb.IAlarmRequest): Promise<etcdserverpb.AlarmResponse> => {
     const bytes = etcdserverpb.AlarmRequest.encode(request).finish();
     return etcdserverpb.AlarmResponse.decode(await client.raw('/etcdserverpb.Maintenance/Alarm', bytes));
   };
-  for (const one of (await ask({ action: AlarmAction.GET })).alarms) {
-    await ask({ ...one, action: AlarmAction.DEACTIVATE });
+  for (const one of (await send({ action: AlarmAction.GET })).alarms) {
+    await send({ ...one, action: AlarmAction.DEACTIVATE });
   }
 }
 
 test.each([1, 3])(
-  '%i refuse writes, say why, and take them again once keys are deleted and compacted',
+  '%i reject writes, say why, and take them again once keys are deleted and compacted',
   async (size) => {
     await using cluster = await startCluster({ flags: FLAGS, size });
     await using client = connect({ endpoints: cluster.endpoints, deadlineMs: WITHIN_MS });

@@ -115,7 +115,7 @@ test('CORRUPT rejects changes of keys and leases, but not signing in and disarmi
   machine.apply({ kind: 'authUserAdd', name: 'root', passwordHash: 'h', noPassword: false });
   machine.apply({ kind: 'authUserGrantRole', name: 'root', role: 'root' });
   machine.apply(alarm('activate', 'corrupt'));
-  const refused: readonly MachineRequest[] = [
+  const rejected: readonly MachineRequest[] = [
     put('k', 'v'),
     del('k'),
     txn(),
@@ -123,7 +123,7 @@ test('CORRUPT rejects changes of keys and leases, but not signing in and disarmi
     { kind: 'leaseGrant', id: 6n, ttl: 60 },
     { kind: 'leaseRevoke', id: 5n },
   ];
-  expect(refused.map((request) => error(machine, request))).toEqual(refused.map(() => 'corrupt'));
+  expect(rejected.map((request) => error(machine, request))).toEqual(rejected.map(() => 'corrupt'));
   expect(alarmsOf(machine, alarm('get', 'none'))).toHaveLength(1);
   // Without this one a lease could not be renewed.
   expect(error(machine, { kind: 'leaseCheckpoint', checkpoints: [{ id: 5n, remainingTtl: 0 }] })).toBeUndefined();

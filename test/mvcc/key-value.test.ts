@@ -8,7 +8,7 @@ import { PageKey } from '../../src/tree/index.ts';
 
 const nearPowerOfTwo = fc.tuple(fc.integer({ min: 1, max: 52 }), fc.nat(1)).map(([bits, less]) => 2 ** bits - less);
 const revision = fc.oneof(fc.nat(300), fc.maxSafeNat(), nearPowerOfTwo);
-const pair = fc.record({
+const kv = fc.record({
   key: fc.uint8Array({ maxLength: 300 }).map(keyOf),
   createRevision: revision,
   modRevision: revision,
@@ -22,7 +22,7 @@ const fields = new IndexedFields();
 
 test('a KeyValue is encoded as any other protobuf encoder does it, and is decoded again', () => {
   fc.assert(
-    fc.property(pair, (kv) => {
+    fc.property(kv, (kv) => {
       const bytes = encodeKeyValue(kv);
       const theirs = mvccpb.KeyValue.encode(
         mvccpb.KeyValue.fromObject({
@@ -74,7 +74,7 @@ test('a key alone is encoded as a KeyValue without value and lease', () => {
   const key = new PageKey();
   const long = fc.uint8Array({ minLength: 250, maxLength: 300 }).map(keyOf);
   fc.assert(
-    fc.property(pair, fc.option(long), (some, longKey) => {
+    fc.property(kv, fc.option(long), (some, longKey) => {
       const kv = { ...some, key: longKey ?? some.key, value: new Uint8Array(0), lease: 0n };
       key.set(kv.key);
       expect(encodeKeyOnly(key, { ...kv, main: kv.modRevision, sub: 0 })).toEqual(encodeKeyValue(kv));

@@ -49,14 +49,14 @@ export class NaiveStore {
   }
 
   /** The key-values of a range as they were at a revision, in the order of their keys. */
-  pairs(range: KeyRange, revision: number): KeyValue[] {
-    const pairs = new Map<Key, KeyValue>();
+  keyValues(range: KeyRange, revision: number): KeyValue[] {
+    const keyValues = new Map<Key, KeyValue>();
     for (const { main, key, kv } of this.#changes) {
       if (main > revision || !inRange(range, key)) continue;
-      if (kv === undefined) pairs.delete(key);
-      else pairs.set(key, kv);
+      if (kv === undefined) keyValues.delete(key);
+      else keyValues.set(key, kv);
     }
-    return [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+    return [...keyValues.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
   range(operation: RangeOperation, newest: number = this.current): RangeResult {
@@ -64,7 +64,7 @@ export class NaiveStore {
     if (operation.revision > newest) throw new RequestError('futureRevision');
     const revision = operation.revision <= 0 ? newest : operation.revision;
     if (revision < this.compacted) throw new RequestError('compacted');
-    const all = this.pairs(operation.range, revision);
+    const all = this.keyValues(operation.range, revision);
     const counted = { kind: 'range', count: all.length, revision: newest } as const;
     if (countOnly) return { ...counted, kvs: [], more: false };
 
@@ -101,7 +101,7 @@ export class NaiveStore {
     };
 
     const put = ({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutOperation): ReadResult => {
-      const [previous] = this.pairs({ key, end: undefined }, main);
+      const [previous] = this.keyValues({ key, end: undefined }, main);
       if ((ignoreValue || ignoreLease) && previous === undefined) throw new RequestError('keyNotFound');
       add(key, {
         key,
@@ -114,7 +114,7 @@ export class NaiveStore {
       return { kind: 'put', prevKv: prevKv && previous ? encodeKeyValue(previous) : undefined, revision: main };
     };
     const deleteRange = ({ range, prevKv }: DeleteRangeOperation): ReadResult => {
-      const gone = this.pairs(range, main);
+      const gone = this.keyValues(range, main);
       for (const { key } of gone) add(key, undefined);
       const prevKvs = prevKv ? gone.map(encodeKeyValue) : [];
       return { kind: 'deleteRange', deleted: gone.length, prevKvs, revision: now() };
@@ -154,15 +154,15 @@ export class NaiveStore {
    */
   #checkPut({ key, lease, ignoreValue, ignoreLease }: PutOperation): void {
     if (lease !== 0n && !this.#leases.has(lease)) throw new RequestError('leaseNotFound');
-    const isThere = this.pairs({ key, end: undefined }, this.current).length > 0;
+    const isThere = this.keyValues({ key, end: undefined }, this.current).length > 0;
     if ((ignoreValue || ignoreLease) && !isThere) throw new RequestError('keyNotFound');
   }
 
   /** Whether a comparison holds before the operation that it belongs to. */
   holds({ range, result, operand }: Compare): boolean {
-    const pairs = this.pairs(range, this.current);
-    if (pairs.length === 0 && operand.target === 'value') return false;
-    return (pairs.length === 0 ? [ZERO] : pairs).every((kv) => {
+    const keyValues = this.keyValues(range, this.current);
+    if (keyValues.length === 0 && operand.target === 'value') return false;
+    return (keyValues.length === 0 ? [ZERO] : keyValues).every((kv) => {
       const order = {
         version: () => kv.version - (operand.target === 'version' ? operand.number : 0),
         create: () => kv.createRevision - (operand.target === 'create' ? operand.number : 0),
@@ -195,7 +195,7 @@ export class NaiveStore {
 
   previousOf({ key, main, isCreate }: Event): Bytes | undefined {
     if (isCreate || main - 1 < this.compacted) return undefined;
-    const [kv] = this.pairs({ key, end: undefined }, main - 1);
+    const [kv] = this.keyValues({ key, end: undefined }, main - 1);
     return kv === undefined ? undefined : encodeKeyValue(kv);
   }
 
@@ -203,8 +203,8 @@ export class NaiveStore {
   hash(revision: number): number {
     if (revision < this.compacted) throw new RequestError('compacted');
     const everything: KeyRange = { key: '', end: '\u0100' };
-    const seen = this.pairs(everything, revision);
-    const kept = seen.length > 0 ? seen : this.pairs(everything, this.compacted);
+    const seen = this.keyValues(everything, revision);
+    const kept = seen.length > 0 ? seen : this.keyValues(everything, this.compacted);
     let crc = crc32c(bytesOf('key'));
     for (const { main, sub, key, kv } of this.#changes) {
       if (main > revision || (main <= this.compacted && (kv === undefined || !kept.includes(kv)))) continue;

@@ -1,7 +1,7 @@
 /**
- * The store and its twin (naive-store.ts) are told the same, and must say the same: answers, rejections, events,
- * hashes. Reads and removals go on in small steps between all the rest, and the store is restarted from its records now
- * and then.
+ * The store and its twin (naive-store.ts) get the same requests, and must agree on results, rejections, events,
+ * hashes. Reads and removals continue in small steps between all the rest, and the store is restarted from its records
+ * now and then.
  */
 
 import type { Arbitrary } from 'fast-check';
@@ -59,10 +59,10 @@ const command: Arbitrary<Command> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart') }) },
 );
 
-/** The answer of `ask`, or the code of its rejection. */
-function answer<T>(ask: () => T): T | string {
+/** The result of `call`, or the code of its rejection. */
+function resultOf<T>(call: () => T): T | string {
   try {
-    return ask();
+    return call();
   } catch (error) {
     if (error instanceof RequestError) return error.code;
     throw error;
@@ -96,16 +96,16 @@ class LateRead {
 }
 
 /** Something being read slice by slice, and what must come out of it. */
-type Underway =
+type InFlight =
   | { readonly reading: LateRead; readonly expected: ReadResult }
   | { readonly reading: HashReading; readonly expected: { hash: number } };
 
-class Pair {
+class Twins {
   readonly records = new RecordMap();
   readonly naive = new NaiveStore(new Set([LEASE]));
   leases: Leases = leasesOf(LEASE);
   store = this.#open();
-  underway: Underway[] = [];
+  inFlight: InFlight[] = [];
   jobs: CompactionJob[] = [];
   /** The index that is being saved, block by block, and the last one that was saved whole. */
   saving: Generator<Bytes> | undefined;
@@ -119,7 +119,7 @@ class Pair {
       case 'txn':
         return this.#apply(command);
       case 'range':
-        return expect(answer(() => this.store.range(command))).toEqual(answer(() => this.naive.range(command)));
+        return expect(resultOf(() => this.store.range(command))).toEqual(resultOf(() => this.naive.range(command)));
       case 'read':
         return this.#read(command.operation);
       case 'hash':
@@ -129,8 +129,8 @@ class Pair {
       case 'step':
         return this.#step(command.which, command.rows);
       case 'close':
-        this.underway[command.which]?.reading.close();
-        this.underway = this.underway.filter((_, i) => i !== command.which);
+        this.inFlight[command.which]?.reading.close();
+        this.inFlight = this.inFlight.filter((_, i) => i !== command.which);
         return;
       case 'remove':
         return this.#remove(command.keys);
@@ -143,49 +143,49 @@ class Pair {
 
   #apply(operation: PutOperation | DeleteRangeOperation | TxnOperation): void {
     const before = this.naive.current;
-    const expected = answer(() => this.naive.apply(operation));
-    const applied = answer(() => this.store.apply(operation));
+    const expected = resultOf(() => this.naive.apply(operation));
+    const applied = resultOf(() => this.store.apply(operation));
     expect(typeof applied === 'string' ? applied : readResult(applied.result)).toEqual(expected);
-    if (typeof applied !== 'string' && typeof expected !== 'string' && this.underway.length === 0) {
-      this.underway.push({ reading: new LateRead(applied.result), expected });
+    if (typeof applied !== 'string' && typeof expected !== 'string' && this.inFlight.length === 0) {
+      this.inFlight.push({ reading: new LateRead(applied.result), expected });
     }
     const events = typeof applied === 'string' ? [] : (applied.events ?? []);
     expect(events).toEqual(this.naive.current > before ? this.naive.eventsOf(this.naive.current) : []);
   }
 
   #read(operation: RangeOperation): void {
-    const expected = answer(() => this.naive.range(operation));
-    const reading = answer(() => new LateRead(this.store.view(operation)));
+    const expected = resultOf(() => this.naive.range(operation));
+    const reading = resultOf(() => new LateRead(this.store.view(operation)));
     if (typeof expected === 'string' || typeof reading === 'string') expect(reading).toEqual(expected);
-    else this.underway.push({ reading, expected });
+    else this.inFlight.push({ reading, expected });
   }
 
   #hash(revision: number): void {
-    const expected = answer(() => {
+    const expected = resultOf(() => {
       if (revision > this.naive.current) throw new RequestError('futureRevision');
       return { hash: this.naive.hash(Math.max(revision, 1)), compactRevision: this.naive.compacted };
     });
-    const reading = answer(() => this.store.hashKv(Math.max(revision, 1)));
+    const reading = resultOf(() => this.store.hashKv(Math.max(revision, 1)));
     if (typeof expected === 'string' || typeof reading === 'string') expect(reading).toEqual(expected);
-    else this.underway.push({ reading, expected });
+    else this.inFlight.push({ reading, expected });
   }
 
   #compact(revision: number): void {
-    const expected = answer(() => this.naive.compact(revision));
-    const job = answer(() => this.store.compact(revision));
+    const expected = resultOf(() => this.naive.compact(revision));
+    const job = resultOf(() => this.store.compact(revision));
     if (typeof expected === 'string' || typeof job === 'string') expect(job).toEqual(expected);
     else this.jobs.push(job);
   }
 
   #step(index: number, rows: number): void {
-    const underway = this.underway[index];
-    if (underway === undefined) return;
-    const { reading } = underway;
+    const inFlight = this.inFlight[index];
+    if (inFlight === undefined) return;
+    const { reading } = inFlight;
     if (!reading.step(rows)) return;
     const result = reading instanceof HashReading ? hashRecords(reading.result(), this.records) : reading.result();
     reading.close();
-    expect(result).toMatchObject(underway.expected);
-    this.underway.splice(index, 1);
+    expect(result).toMatchObject(inFlight.expected);
+    this.inFlight.splice(index, 1);
   }
 
   #remove(keys: number): void {
@@ -216,7 +216,7 @@ class Pair {
   #restart(): void {
     this.saving = undefined;
     this.savingBlocks = [];
-    this.underway = [];
+    this.inFlight = [];
     this.store = this.#open();
     const pending = this.store.pendingCompaction();
     this.jobs = pending === undefined ? [] : [pending];
@@ -227,16 +227,16 @@ class Pair {
     return restoredStore(this.records, this.leases, this.saved);
   }
 
-  checkPlace(): void {
+  checkState(): void {
     expect(this.store.currentRevision).toBe(this.naive.current);
     expect(this.store.compactRevision).toBe(this.naive.compacted);
-    const pairs = this.naive.pairs({ key: '', end: '\u0100' }, this.naive.current);
-    expect(this.store.keys).toBe(pairs.length);
-    const leased = pairs.filter(({ lease }) => lease === LEASE).map(({ key }) => key);
+    const keyValues = this.naive.keyValues({ key: '', end: '\u0100' }, this.naive.current);
+    expect(this.store.keys).toBe(keyValues.length);
+    const leased = keyValues.filter(({ lease }) => lease === LEASE).map(({ key }) => key);
     expect(this.leases.keysOf(LEASE).all()).toEqual(leased.sort());
   }
 
-  /** All of history that may be asked for. */
+  /** All of history that may be requested. */
   checkHistory(): void {
     const { store, naive } = this;
     for (let main = Math.max(naive.compacted, 1); main <= naive.current; main++) {
@@ -254,14 +254,14 @@ class Pair {
     }
   }
 
-  /** Ends whatever is under way. Afterwards nothing is kept that nobody can ask for. */
+  /** Ends whatever is in flight. Afterwards nothing is kept that nobody can request. */
   finish(): void {
-    while (this.underway.length > 0) this.#step(0, 3);
+    while (this.inFlight.length > 0) this.#step(0, 3);
     for (const job of this.jobs) while (!job.step(3));
     expect(this.store.pendingCompaction()).toBeUndefined();
     const { naive } = this;
     const above = (main: number): boolean => main > naive.compacted;
-    const kept = naive.pairs({ key: '', end: '\u0100' }, naive.compacted).length;
+    const kept = naive.keyValues({ key: '', end: '\u0100' }, naive.compacted).length;
     let needed = kept;
     for (let main = Math.max(naive.compacted, 2); main <= naive.current; main++) {
       const events = naive.eventsOf(main);
@@ -279,16 +279,16 @@ test('the store agrees with a naive one, with any reads and compactions running'
   let removed = 0;
   fc.assert(
     fc.property(fc.array(command, { maxLength: 100, size: 'max' }), (commands) => {
-      const pair = new Pair();
+      const twins = new Twins();
       for (const one of commands) {
-        pair.carryOut(one);
-        pair.checkPlace();
+        twins.carryOut(one);
+        twins.checkState();
       }
-      pair.checkHistory();
-      pair.finish();
-      pair.checkHistory();
-      revisions += pair.store.currentRevision;
-      removed += pair.store.counters.removedRecords;
+      twins.checkHistory();
+      twins.finish();
+      twins.checkHistory();
+      revisions += twins.store.currentRevision;
+      removed += twins.store.counters.removedRecords;
     }),
     { seed: 20, numRuns: RUNS },
   );

@@ -1,4 +1,4 @@
-/** The store told as documents: one small history a test. The random ones are in store-model.test.ts. */
+/** The store describeKv as documents: one small history a test. The random ones are in store-model.test.ts. */
 
 import { expect, test } from 'vitest';
 import { type Bytes, bytesOf, KEY_INFINITY, type Key, keyOf, rangeOf } from '../../src/base/index.ts';
@@ -47,17 +47,17 @@ function newStore(records = new RecordMap()): { store: Store; records: RecordMap
   return { store, records };
 }
 
-/** A pair as 'key=value'. */
-function told(kv: Uint8Array): string {
+/** A kv as 'key=value'. */
+function describeKv(kv: Uint8Array): string {
   const { key, value } = decodeKeyValue(kv);
   return `${key}=${keyOf(value)}`;
 }
 
 function read(store: Store, operation: RangeOperation): string[] {
-  return store.range(operation).kvs.map(told);
+  return store.range(operation).kvs.map(describeKv);
 }
 
-function toldEvents(events: readonly Event[]): string[] {
+function describeEvents(events: readonly Event[]): string[] {
   return events.map(({ type, key, main, sub, isCreate }) => `${main}.${sub} ${isCreate ? 'create' : type} ${key}`);
 }
 
@@ -132,9 +132,9 @@ test('a range or a comparison of large values keeps all but the first out of the
   expect(passing).toEqual(expected);
 });
 
-test('every revision has its events with their previous pairs', () => {
+test('every revision has its events with their previous values', () => {
   const { store } = historyOfNine();
-  expect(toldEvents([6, 7, 8].flatMap((main) => store.eventsOf(main)))).toEqual([
+  expect(describeEvents([6, 7, 8].flatMap((main) => store.eventsOf(main)))).toEqual([
     '6.0 create c',
     '6.1 create d',
     '7.0 create b',
@@ -147,7 +147,7 @@ test('every revision has its events with their previous pairs', () => {
   expect(store.eventsOf(1)).toEqual([]);
 });
 
-// Read off a running etcd 3.4.23 that had been told the same history.
+// Read off a running etcd 3.4.23 that had been describeKv the same history.
 const HASHES = [
   0x40a4756d, 0x9a396dd7, 0x6ceed8d6, 0x7b5cbf9c, 0x43188ed4, 0x72301695, 0x2257a56e, 0xee0a1799, 0x2a217dc0,
 ];
@@ -202,7 +202,7 @@ test('compaction keeps what reads at or above it need, and a tombstone at its re
   };
   expect(remaining(3)).toBe('2.0 3.0 4.0 5.0t 6.0 6.1 7.0 8.0t 8.1t 9.0');
   expect(remaining(5)).toBe('4.0 5.0t 6.0 6.1 7.0 8.0t 8.1t 9.0');
-  expect(toldEvents(store.eventsOf(5))).toEqual(['5.0 delete b']);
+  expect(describeEvents(store.eventsOf(5))).toEqual(['5.0 delete b']);
   expect(remaining(7)).toBe('4.0 6.0 6.1 7.0 8.0t 8.1t 9.0');
   expect(remaining(9)).toBe('4.0 7.0 9.0');
   expect(read(store, range('\0', '\0'))).toEqual(['a=3', 'a\xff=\0\xff', 'b=4']);
@@ -217,7 +217,7 @@ test('a compaction rejects reads below it at once', () => {
   expect(() => store.compact(5)).toThrow('required revision has been compacted');
   expect(() => store.compact(10)).toThrow('required revision is a future revision');
   expect(read(store, range('a', '', { revision: 5 }))).toEqual(['a=3']);
-  // Pairs from before the compact revision are no longer available.
+  // Values from before the compact revision are no longer available.
   expect(store.eventsOf(5).map((event) => store.previousOf(event))).toEqual([undefined]);
 });
 
@@ -229,7 +229,7 @@ test('a running read below a compaction delays the removal, and finds everything
   expect(job.blocked).toBe(true);
   expect(job.step(100)).toBe(false);
   expect(records.size).toBe(10);
-  expect(finish(collectRange(view)).kvs.map(told)).toEqual(['a=3', 'b=2']);
+  expect(finish(collectRange(view)).kvs.map(describeKv)).toEqual(['a=3', 'b=2']);
   unpin();
   expect(job.blocked).toBe(false);
   expect(job.step(100)).toBe(true);
@@ -251,7 +251,7 @@ test('a read stays at its revision', () => {
   const { store } = historyOfNine();
   const view = store.view(range('\0', '\0'));
   store.apply(put('a', 'later'));
-  expect(finish(collectRange(view)).kvs.map(told)).toEqual(['a=3', 'a\xff=\0\xff', 'b=4']);
+  expect(finish(collectRange(view)).kvs.map(describeKv)).toEqual(['a=3', 'a\xff=\0\xff', 'b=4']);
 });
 
 test('compactions that come while one waits are done in one walk', () => {
@@ -282,7 +282,7 @@ test('a restarted store continues', () => {
   const { store, records } = historyOfNine();
   const second = restarted(records);
   expect([second.currentRevision, second.keys, hash(second, 0)]).toEqual([9, store.keys, hash(store, 0)]);
-  expect(toldEvents(second.eventsOf(8))).toEqual(toldEvents(store.eventsOf(8)));
+  expect(describeEvents(second.eventsOf(8))).toEqual(describeEvents(store.eventsOf(8)));
   const { result } = second.apply(put('b', '5'));
   expect(result).toMatchObject({ revision: 10 });
   expect(decodeKeyValue(second.range(range('b', '')).kvs[0] ?? bytesOf(''))).toMatchObject({
@@ -296,9 +296,9 @@ test.each<[string, (records: RecordMap) => void, string]>([
   ['a record in the middle', (records) => records.deleteRecord(7, 0), 'missing just below revision 8'],
   ['the first record', (records) => records.deleteRecord(2, 0), 'missing just below revision 3'],
   ['the first of a transaction', (records) => records.deleteRecord(6, 0), 'missing just below revision 7'],
-])('a store without %s is not opened', (_, damage, message) => {
+])('a store without %s is not opened', (_, corrupt, message) => {
   const { records } = historyOfNine();
-  damage(records);
+  corrupt(records);
   expect(() => restarted(records)).toThrow(StoreCorruptError);
   expect(() => restarted(records)).toThrow(message);
 });
@@ -330,7 +330,7 @@ test('rows are sorted as etcd sorts them', () => {
   for (const [key, value] of ['c3', 'b1', 'a2', 'b0']) store.apply(put(key ?? '', value ?? ''));
   const sorted = (options: Partial<RangeOperation>): string => {
     const { kvs, more, count } = store.range(range('a', 'z', options));
-    return `${kvs.map(told).join(' ')} of ${count}${more ? ', more' : ''}`;
+    return `${kvs.map(describeKv).join(' ')} of ${count}${more ? ', more' : ''}`;
   };
   expect(sorted({})).toBe('a=2 b=0 c=3 of 3');
   expect(sorted({ limit: 2 })).toBe('a=2 b=0 of 3, more');
@@ -385,11 +385,11 @@ test('a transaction sees its own writes, and is one revision', () => {
   const { result, events = [] } = store.apply(
     txn(range('b', ''), del('b'), range('b', ''), put('b', 'new'), range('b', ''), txn(put('e', '5'))),
   );
-  expect(toldEvents(events)).toEqual(['10.0 delete b', '10.1 create b', '10.2 create e']);
-  expect(toldEvents(store.eventsOf(10))).toEqual(toldEvents(events));
+  expect(describeEvents(events)).toEqual(['10.0 delete b', '10.1 create b', '10.2 create e']);
+  expect(describeEvents(store.eventsOf(10))).toEqual(describeEvents(events));
   if (result.kind !== 'txn') throw new Error('not a txn');
   const ranges = result.results.map(readResult).filter((one) => one.kind === 'range');
-  expect(ranges.map(({ kvs, revision }) => `${revision}: ${kvs.map(told).join(' ')}`)).toEqual([
+  expect(ranges.map(({ kvs, revision }) => `${revision}: ${kvs.map(describeKv).join(' ')}`)).toEqual([
     '9: b=4',
     '10: ',
     '10: b=new',

@@ -15,15 +15,15 @@ const del = (key: string, end?: string) => ({ kind: 'deleteRange', range: { key,
 
 /** As a watch upstream tells of it. */
 function changeOf({ type, key, main, kv }: Event): KeyValue {
-  const pair = decodeKeyValue(kv);
-  return type === 'put' ? pair : { ...pair, key, modRevision: main };
+  const change = decodeKeyValue(kv);
+  return type === 'put' ? change : { ...change, key, modRevision: main };
 }
 
 function copy(records = new RecordMap()): Store {
   return new Store(records, leasesOf(7n), { isSparse: true });
 }
 
-test('a copy has the same pairs, events and hash', () => {
+test('a copy has the same key-values, events and hash', () => {
   const prng = new SeededPrng(FRESH_SEED);
   const [originalRecords, takenRecords] = [new RecordMap(), new RecordMap()];
   const original = new Store(originalRecords, leasesOf(7n));
@@ -52,9 +52,9 @@ test('a copy has the same pairs, events and hash', () => {
 
 test('revisions without changes in the copied range have no events', () => {
   const store = copy();
-  const pair = { key: 'a', createRevision: 5, modRevision: 5, version: 1, value: bytesOf('1'), lease: 0n };
-  finish(store.takeSteps(5, [pair]));
-  finish(store.takeSteps(9, [{ ...pair, modRevision: 9, version: 2 }]));
+  const kv = { key: 'a', createRevision: 5, modRevision: 5, version: 1, value: bytesOf('1'), lease: 0n };
+  finish(store.takeSteps(5, [kv]));
+  finish(store.takeSteps(9, [{ ...kv, modRevision: 9, version: 2 }]));
   expect([4, 5, 7, 9].map((main) => store.eventsOf(main).length)).toEqual([0, 1, 0, 1]);
-  expect(() => finish(store.takeSteps(9, [pair]))).toThrow('revision 9 after 9');
+  expect(() => finish(store.takeSteps(9, [kv]))).toThrow('revision 9 after 9');
 });

@@ -1,4 +1,4 @@
-/** When the data has outgrown its memory: writes end, on all members alike, and everything goes on that makes room. */
+/** When the data has outgrown its memory: writes end, on all members alike, and all that frees memory still works. */
 
 import { expect, test } from 'vitest';
 import { bytesOf } from '../../src/base/index.ts';

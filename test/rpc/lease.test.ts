@@ -13,7 +13,7 @@ const tick = (): Promise<void> => new Promise((resolve) => void setImmediate(res
 
 /** The client's end of a stream, in memory. */
 class FakeStream implements DuplexStream {
-  readonly answers: string[] = [];
+  readonly responses: string[] = [];
   ended: CallStatus | 'ok' | undefined;
   failed: unknown;
   isPaused = false;
@@ -24,7 +24,7 @@ class FakeStream implements DuplexStream {
 
   write(message: Message): boolean {
     const { ID, TTL } = pb.LeaseKeepAliveResponse.decode(message as Uint8Array);
-    this.answers.push(`${ID.toString()}: ${TTL.toString()}`);
+    this.responses.push(`${ID.toString()}: ${TTL.toString()}`);
     return !this.isFull;
   }
   end(status?: CallStatus): void {
@@ -48,7 +48,7 @@ class FakeStream implements DuplexStream {
   resume(): void {
     this.isPaused = false;
   }
-  ask(...ids: number[]): void {
+  send(...ids: number[]): void {
     for (const ID of ids) this.message(pb.LeaseKeepAliveRequest.encode({ ID }).finish());
   }
 }
@@ -96,10 +96,10 @@ function setUp(token?: string) {
 
 test('keepalives of one tick share a round, and get their responses in order', async () => {
   const { stream, rounds, settle } = setUp();
-  stream.ask(7, 8, 7);
-  stream.ask(9);
+  stream.send(7, 8, 7);
+  stream.send(9);
   await settle();
-  expect(stream.answers).toEqual(['7: 60', '8: 0', '7: 60', '9: 0']);
+  expect(stream.responses).toEqual(['7: 60', '8: 0', '7: 60', '9: 0']);
   expect(rounds).toEqual([4]);
 });
 
@@ -107,23 +107,23 @@ test('keepalives during a round make the next one; the end of the stream waits f
   const { stream, rounds, settle, holdOn } = setUp();
   let release: () => void = () => undefined;
   holdOn(new Promise((resolve) => (release = resolve)));
-  stream.ask(7);
+  stream.send(7);
   await settle();
-  stream.ask(8, 7);
+  stream.send(8, 7);
   stream.halfClose();
   await settle();
-  expect([stream.answers, stream.ended]).toEqual([[], undefined]);
+  expect([stream.responses, stream.ended]).toEqual([[], undefined]);
   release();
   await settle();
-  expect([stream.answers, rounds, stream.ended]).toEqual([['7: 60', '8: 0', '7: 60'], [1, 2], 'ok']);
+  expect([stream.responses, rounds, stream.ended]).toEqual([['7: 60', '8: 0', '7: 60'], [1, 2], 'ok']);
 });
 
 test('one stream can keep ten thousand leases alive, and a client that is too far ahead is held back', async () => {
   const { stream, rounds, settle } = setUp();
-  stream.ask(...Array.from({ length: 10_000 }, () => 7));
+  stream.send(...Array.from({ length: 10_000 }, () => 7));
   expect(stream.isPaused).toBe(true);
   await settle(60);
-  expect(stream.answers).toHaveLength(10_000);
+  expect(stream.responses).toHaveLength(10_000);
   expect(Math.max(...rounds)).toBe(1000);
   expect(stream.isPaused).toBe(false);
 });
@@ -131,19 +131,19 @@ test('one stream can keep ten thousand leases alive, and a client that is too fa
 test('nothing is written to a client that does not read', async () => {
   const { stream, settle } = setUp();
   stream.isFull = true;
-  stream.ask(7, 7, 7);
+  stream.send(7, 7, 7);
   await settle();
-  expect(stream.answers).toHaveLength(1);
+  expect(stream.responses).toHaveLength(1);
   stream.isFull = false;
   stream.writable();
   await settle();
-  expect(stream.answers).toHaveLength(3);
+  expect(stream.responses).toHaveLength(3);
 });
 
 test('an error of the member or an invalid message ends the stream', async () => {
   const one = setUp();
   one.holdOn(Promise.reject(new RequestError('timeout')));
-  one.stream.ask(7);
+  one.stream.send(7);
   await one.settle();
   expect(one.stream.failed).toEqual(new RequestError('timeout'));
   const two = setUp();
@@ -153,12 +153,12 @@ test('an error of the member or an invalid message ends the stream', async () =>
 
 test('nothing happens after the client has gone', async () => {
   const { stream, rounds, settle, cancel } = setUp();
-  stream.ask(7);
+  stream.send(7);
   cancel();
   await settle();
-  stream.ask(7);
+  stream.send(7);
   await settle();
-  expect([stream.answers, rounds.length <= 1]).toEqual([[], true]);
+  expect([stream.responses, rounds.length <= 1]).toEqual([[], true]);
 });
 
 const methodsOf = (member: FakeMember) => (clock: Clock) =>
@@ -184,7 +184,7 @@ test('the many keys of a lease are encoded in slices, and are those of one revis
   Object.assign(member.leases, { keysOf: () => keys });
   const { revision } = member;
   const request = pb.LeaseTimeToLiveRequest.encode({ ID: 7, keys: true }).finish();
-  const answer = await longAnswer(methodsOf(member), '/etcdserverpb.Lease/LeaseTimeToLive', request, {
+  const response = await longAnswer(methodsOf(member), '/etcdserverpb.Lease/LeaseTimeToLive', request, {
     meanwhile: () => {
       const first = keys.firstFrom('');
       if (first !== undefined) leases.detach(first);
@@ -192,8 +192,8 @@ test('the many keys of a lease are encoded in slices, and are those of one revis
       member.revision++;
     },
   });
-  const { header, keys: told } = pb.LeaseTimeToLiveResponse.decode(answer);
-  expect(told.map((key) => Buffer.from(key).toString())).toEqual(names);
+  const { header, keys: listed } = pb.LeaseTimeToLiveResponse.decode(response);
+  expect(listed.map((key) => Buffer.from(key).toString())).toEqual(names);
   expect(Number(header?.revision)).toBe(revision);
 });
 
@@ -210,31 +210,31 @@ function withPeople(token: string | undefined) {
 
 test('every round of keepalives renews the token, and the stream outlives it', async () => {
   const { member, stream, settle } = withPeople(tokenOf('bob'));
-  stream.ask(7);
+  stream.send(7);
   await settle();
   const renew = vi.spyOn(member.authTracker.tokens, 'userOf').mockReturnValue(undefined);
-  stream.ask(7);
+  stream.send(7);
   await settle();
   expect(renew).toHaveBeenCalledWith(tokenOf('bob'));
-  expect(stream.answers).toEqual(['7: 60', '7: 60']);
+  expect(stream.responses).toEqual(['7: 60', '7: 60']);
 });
 
 test('keeping a lease alive needs write permission for its keys; earlier keepalives still get responses', async () => {
   const bob = withPeople(tokenOf('bob'));
-  bob.stream.ask(7, 9);
+  bob.stream.send(7, 9);
   await bob.settle();
-  expect([bob.stream.answers, bob.stream.failed]).toEqual([['7: 60', '9: 0'], undefined]);
+  expect([bob.stream.responses, bob.stream.failed]).toEqual([['7: 60', '9: 0'], undefined]);
   const eve = withPeople(tokenOf('eve'));
-  eve.stream.ask(9, 7, 9);
+  eve.stream.send(9, 7, 9);
   await eve.settle();
-  expect([eve.stream.answers, eve.stream.failed]).toEqual([['9: 0'], new RequestError('permissionDenied')]);
+  expect([eve.stream.responses, eve.stream.failed]).toEqual([['9: 0'], new RequestError('permissionDenied')]);
   expect(eve.rounds).toEqual([1]);
   for (const [token, code] of [
     [undefined, 'userEmpty'],
     ['unknown', 'invalidAuthToken'],
   ] as const) {
     const nobody = withPeople(token);
-    nobody.stream.ask(7);
+    nobody.stream.send(7);
     await nobody.settle();
     expect([nobody.stream.failed, nobody.rounds]).toEqual([new RequestError(code), []]);
   }
@@ -242,17 +242,17 @@ test('keeping a lease alive needs write permission for its keys; earlier keepali
 
 test('a lost permission also ends keepalives on an open stream', async () => {
   const { member, settle, stream } = withPeople(tokenOf('bob'));
-  stream.ask(7);
+  stream.send(7);
   await settle();
   // The end of his token is not the end of what he began.
   member.authTracker.tokens.forgetAll();
-  stream.ask(7);
+  stream.send(7);
   await settle();
-  expect([stream.answers, stream.failed]).toEqual([['7: 60', '7: 60'], undefined]);
+  expect([stream.responses, stream.failed]).toEqual([['7: 60', '7: 60'], undefined]);
   member.auth.apply({ kind: 'authUserRevokeRole', name: 'bob', role: 'bob' });
-  stream.ask(7);
+  stream.send(7);
   await settle();
-  expect([stream.answers.length, stream.failed]).toEqual([2, new RequestError('permissionDenied')]);
+  expect([stream.responses.length, stream.failed]).toEqual([2, new RequestError('permissionDenied')]);
 });
 
 test('listing leases and their keys needs read permission; every user can read the remaining time', async () => {
@@ -263,7 +263,7 @@ test('listing leases and their keys needs read permission; every user can read t
     const call = { metadata: new Map([['token', tokenOf(user)]]) } as unknown as CallContext;
     try {
       await method.handler(request, call);
-      return 'answered';
+      return 'served';
     } catch (error) {
       if (error instanceof RequestError) return error.code;
       throw error;
@@ -272,12 +272,12 @@ test('listing leases and their keys needs read permission; every user can read t
   const timeOf = (keys: boolean): Uint8Array => pb.LeaseTimeToLiveRequest.encode({ ID: 7, keys }).finish();
   expect(member.auth.enabled).toBe(true);
   for (const [user, expected] of [
-    ['root', 'answered'],
-    ['eve', 'answered'],
+    ['root', 'served'],
+    ['eve', 'served'],
     ['joe', 'permissionDenied'],
   ] as const) {
     expect(await outcome('LeaseLeases', user)).toBe(expected);
     expect(await outcome('LeaseTimeToLive', user, timeOf(true))).toBe(expected);
-    expect(await outcome('LeaseTimeToLive', user, timeOf(false))).toBe('answered');
+    expect(await outcome('LeaseTimeToLive', user, timeOf(false))).toBe('served');
   }
 });

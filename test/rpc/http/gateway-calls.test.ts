@@ -101,14 +101,14 @@ test('errors of listeners after the client has gone are logged', async () => {
 
 test('the memory of incomplete requests is bounded for all clients together', async () => {
   const bytesMax = 10_000_000;
-  const piece = 'A'.repeat(1_000_000);
+  const chunk = 'A'.repeat(1_000_000);
   const held = new HeldBytes(bytesMax);
   const put: Method = { kind: 'unary', handler: () => new Uint8Array() };
-  const { port } = await serve('/etcdserverpb.KV/Put', put, piece.length, held);
+  const { port } = await serve('/etcdserverpb.KV/Put', put, chunk.length, held);
   const cut = signal();
   for (let client = 0; client < 20; client++) {
     const request = post(port, '/v3/kv/put').once('close', () => cut.resolve());
-    await new Promise((resolve) => request.write(`{"value":"${piece}`, resolve));
+    await new Promise((resolve) => request.write(`{"value":"${chunk}`, resolve));
   }
   await cut.promise;
   expect(held.bytes).toBeLessThanOrEqual(bytesMax);
