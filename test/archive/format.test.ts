@@ -7,12 +7,14 @@
  */
 
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity } from 'age-encryption';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { encodeDocument } from '../../src/archive/format/documents.ts';
-import { ArchiveFileError, openEnvelope } from '../../src/archive/format/envelope.ts';
+import { ArchiveFileError, contentOf, openEnvelope, seal } from '../../src/archive/format/envelope.ts';
+import { NO_CHANGES } from '../../src/archive/format/fingerprint.ts';
 import { encryptTo } from '../../src/archive/index.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 import { command, type Output, restoredState, type StoreState, statusOf } from './archiving.ts';
@@ -124,6 +126,14 @@ test('every changed byte, every truncation and a wrong name are noticed', () => 
     expect(() => openEnvelope(name, file.subarray(0, at))).toThrow(ArchiveFileError);
   }
   expect(() => openEnvelope(fileAt('000001/changes', 6), file)).toThrow(`it is a copy of ${name}`);
+});
+
+test.each([0, 0.5, 1])('a large file of which %d is random shrinks to about that, and reads back', async (share) => {
+  const bytes = 1024 * 1024;
+  const content = Buffer.concat([randomBytes(share * bytes), Buffer.alloc((1 - share) * bytes)]);
+  const file = await seal({ name: 'f', fingerprint: NO_CHANGES }, content, undefined);
+  expect(file.length / bytes).toBeCloseTo(share, 1);
+  expect((await contentOf(openEnvelope('f', file), undefined)).equals(content)).toBe(true);
 });
 
 test('a corrupt heartbeat does not prevent a restore, and a later format does', async () => {

@@ -17,6 +17,11 @@ import type { Fingerprint } from './fingerprint.ts';
 
 const CHECKSUM_BYTES = 32;
 const LINE_FEED = 0x0a;
+const { Z_BEST_SPEED, Z_NO_COMPRESSION } = constants;
+/** A large file is compressed if evenly spaced samples of it shrink below this ratio. */
+const COMPRESSIBLE_RATIO = 0.95;
+const SAMPLES = 4;
+const SAMPLE_BYTES = 32 * 1024;
 /** With zlib's default of 16 kB, each file would take hundreds of round trips to the thread pool. */
 const ZLIB_CHUNK_BYTES = 256 * 1024;
 
@@ -50,9 +55,22 @@ export async function seal(
 ): Promise<Bytes> {
   const header: Header = { name, encrypted: encrypt !== undefined, fingerprint };
   const line = Buffer.from(`${JSON.stringify(header)}\n`);
-  const packed = await promisify(gzip)(content, { level: constants.Z_BEST_SPEED, chunkSize: ZLIB_CHUNK_BYTES });
+  const packed = await compressed(content, (await isCompressible(content)) ? Z_BEST_SPEED : Z_NO_COMPRESSION);
   const body = encrypt === undefined ? packed : await encrypt(packed);
   return Buffer.concat([line, body, createHash('sha256').update(line).update(body).digest()]);
+}
+
+function compressed(content: Bytes, level: number): Promise<Buffer> {
+  return promisify(gzip)(content, { level, chunkSize: ZLIB_CHUNK_BYTES });
+}
+
+/** Trying to compress encrypted values, such as Kubernetes may store, would take most of the archiver's CPU time. */
+async function isCompressible(content: Bytes): Promise<boolean> {
+  const stride = Math.floor(content.length / SAMPLES);
+  if (stride < 4 * SAMPLE_BYTES) return true;
+  const starts = Array.from({ length: SAMPLES }, (_, index) => index * stride);
+  const sample = Buffer.concat(starts.map((start) => content.subarray(start, start + SAMPLE_BYTES)));
+  return (await compressed(sample, Z_BEST_SPEED)).length < COMPRESSIBLE_RATIO * sample.length;
 }
 
 /** Verifies the checksum and the name. Throws ArchiveFileError. */
