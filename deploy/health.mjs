@@ -40,7 +40,7 @@ function runningMember() {
         const words = wordsOf(pid, 'cmdline');
         const at = words.findIndex((word) => /(?:^|\/)(?:cli\/main\.js|watchraft)$/.test(word));
         // Other programs have the word, too: journalctl -u watchraft, sudo -u watchraft.
-        if (at < 0 || words[at + 1] === 'snapshot' || !words.slice(0, at).some((word) => RUNTIME.test(word))) continue;
+        if (at < 0 || ['snapshot', 'archive', 'revert'].includes(words[at + 1]) || !words.slice(0, at).some((word) => RUNTIME.test(word))) continue;
         const environment = Object.fromEntries(wordsOf(pid, 'environ').map((word) => word.split(/=(.*)/s, 2)));
         // Files may be named as seen from there.
         process.chdir(`/proc/${pid}/cwd`);

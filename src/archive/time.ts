@@ -48,6 +48,8 @@ export function parseTime(typed: string, now: number): number {
   const text = typed
     .trim()
     .toLowerCase()
+    // A manifest or an env file passes quotes on, and a word processor curls them.
+    .replace(/^["'\u2018-\u201e]|["'\u2018-\u201e]$/g, '')
     .replace(/\s+/g, ' ')
     .replace(/[\u2010-\u2015\u2212]/g, '-');
   const invalid = (problem: string): Error => new Error(`${JSON.stringify(typed)} ${problem}`);

@@ -37,7 +37,7 @@ export function readCommandFlags<Name extends string>(
     }
     if (switches.some((one) => one === name)) {
       if (!/^(?:true|false)$/.test(value ?? 'true')) throw new ConfigError(`--${name} takes true or false`);
-    } else if (value === undefined || (inlineValue === false && value.startsWith('--'))) {
+    } else if (value === undefined || (!inlineValue && value.startsWith('--'))) {
       throw new ConfigError(`flag needs an argument: --${name}`);
     }
     values.set(name, [...(values.get(name) ?? []), value ?? 'true']);

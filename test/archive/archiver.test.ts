@@ -129,19 +129,27 @@ describe('an archiver', () => {
     expect((await statusOf(archive)).gaps).toMatchObject([{ reason: 'compacted' }, { reason: 'behind' }]);
   });
 
+  test('does not count the revisions made during its first base as being behind', async () => {
+    const beforePut = async (name: string): Promise<void> => {
+      if (name === '000001/history.json') for (const value of ['2', '3', '4']) await client.put('a', value);
+    };
+    await using archiver = await start({ flags: ['--max-catch-up=1'], beforePut });
+    await expect.poll(() => archiver.archiver.end?.revision).toBe(4);
+    expect(await rangesOf()).toEqual([[1, 4]]);
+  });
+
   test('reads no further while the target is down, and loses nothing', async () => {
     let isFull = false;
     const beforePut = (): Promise<void> => (isFull ? Promise.reject(new Error('ENOSPC')) : Promise.resolve());
     await using archiver = await start({ beforePut });
     await archiver.caughtUp();
     isFull = true;
-    const failedAt = Date.now();
     const value = randomBytes(FILE_BYTES / 4);
     const puts = 4 * (QUEUED_FILES_MAX + 3);
     for (let n = 0; n < puts; n++) await client.put('large', value);
     const errors = archiver.archiver.errors.target;
     await expect.poll(() => archiver.archiver.errors.target).toBeGreaterThan(errors + 5);
-    expect(archiver.archiver.end?.time).toBeLessThanOrEqual(failedAt + 1000);
+    expect(archiver.archiver.end?.revision).toBe(1);
     const recoveredAt = Date.now();
     isFull = false;
     await archiver.caughtUp();

@@ -1,6 +1,6 @@
 /** The catalog against a naive model, on random sets of files with holes, overlaps and incomplete bases. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Catalog, partsOf } from '../../src/archive/catalog.ts';
 import { type DataFile, nameOf, parseName } from '../../src/archive/format/file-name.ts';
@@ -62,5 +62,9 @@ test('retention keeps the last point before the cutoff and every later one, and 
 });
 
 test('a name describes its file', () => {
-  fc.assert(fc.property(archives, (files) => void expect(files.map(nameOf).map(parseName)).toEqual(files)));
+  fc.assert(
+    fc.property(archives, (files) => {
+      expect(files.map(nameOf).map(parseName)).toEqual(files);
+    }),
+  );
 });

@@ -42,8 +42,8 @@ interface Run {
   readonly directory: string;
   readonly pid: number;
   /** 0 while the archiver does not listen yet. */
-  metric(name: string): Promise<number>;
-  caughtUp(): Promise<void>;
+  readonly metric: (name: string) => Promise<number>;
+  readonly caughtUp: () => Promise<void>;
 }
 
 const clientOf = ({ port }: BenchServer): Client => connect({ endpoints: [`127.0.0.1:${port}`], deadlineMs: 60_000 });

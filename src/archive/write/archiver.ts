@@ -69,6 +69,11 @@ interface Current {
   baseTime: number | undefined;
   /** The cluster's revision at some recent times, oldest first. */
   probes: Point[];
+  /**
+   * How many revisions the cluster made while the first base was downloaded; undefined until that is known. They do not
+   * count as being behind, because another base would start just as far back.
+   */
+  headStart: number | undefined;
 }
 
 export class Archiver {
@@ -228,6 +233,7 @@ export class Archiver {
     }
     // The watch begins while the base is being stored, before a compaction can overtake it.
     const current = this.#continueFrom(base, undefined);
+    current.headStart = undefined;
     this.#firstBase = { base, current };
     this.#changed.notify();
     return current;
@@ -243,7 +249,7 @@ export class Archiver {
       changed: this.#changed,
       onFailure: (error) => this.fail(error),
     });
-    this.#current = { writer, baseTime, verified: undefined, probes: [] };
+    this.#current = { writer, baseTime, verified: undefined, probes: [], headStart: 0 };
     return this.#current;
   }
 
@@ -259,7 +265,10 @@ export class Archiver {
         clock,
         signal,
         tip: writer.tip(),
-        isTooFarBehind: (head = current.probes.at(-1)?.revision ?? 0) => head - writer.revision > catchUpRevisionsMax,
+        isTooFarBehind: (head = current.probes.at(-1)?.revision ?? 0) => {
+          current.headStart ??= head - writer.revision;
+          return head - writer.revision > current.headStart + catchUpRevisionsMax;
+        },
         append: (revision) => writer.append(revision, signal),
         onVerified: () => {
           if (current.verified === connection) return;
