@@ -483,7 +483,7 @@ export class Node implements Member, LogOwner {
       clock,
       state,
       watchers: watchable,
-      pace: watchable.pace,
+      backpressure: watchable.backpressure,
       proposals: this.#proposer,
       compact: (job) => this.#compactor.run(job),
       observe: (request, seconds, ok) => this.#observe(request, seconds, ok),

@@ -64,7 +64,7 @@ export class WatchableStore implements Watchable {
   /** The sender records these. */
   readonly latencies: WatchLatencies = new WatchLatencies();
   /** The applier consults this. */
-  readonly pace: ApplyBackpressure;
+  readonly backpressure: ApplyBackpressure;
   /** The streams that wait to send. The sender sets this. */
   sendQueue: { readonly size: number } = { size: 0 };
   readonly #history: History;
@@ -91,7 +91,7 @@ export class WatchableStore implements Watchable {
     this.#states = new WatcherStates(clock, history.currentRevision);
     this.#large = new LargeRevisions(history, clock, limits.readMax);
     this.#notifier = new Notifier(this.#states, this.#large, limits.notifiedMax);
-    this.pace = new ApplyBackpressure(clock, {
+    this.backpressure = new ApplyBackpressure(clock, {
       queued: () => this.#notifier.queued,
       sent: () => this.gauges.eventsTotal,
       waiting: () => this.sendQueue.size,

@@ -65,7 +65,7 @@ class Bench {
     afterNotified: (done: () => void): void => done(),
   };
   readonly failpoints: Failpoints = { hit: () => undefined, reach: () => undefined };
-  readonly pace = {
+  readonly backpressure = {
     shouldWait: (_applied: number, _committed: number): boolean => false,
     onceSent: (done: () => void): void => done(),
   };
@@ -79,7 +79,7 @@ class Bench {
       clock: this.clock,
       state,
       watchers: this.watchers,
-      pace: this.pace,
+      backpressure: this.backpressure,
       proposals: { own: () => undefined, settle: (id) => void this.settled.push(id) },
       compact: () => Promise.resolve(),
       observe: () => undefined,
@@ -294,8 +294,8 @@ test('a long entry begins after all watchers were notified of the entries before
 test('the next slice waits while too many events are still to be sent', async () => {
   const bench = await Bench.open();
   let sent: (() => void) | undefined;
-  bench.pace.shouldWait = () => true;
-  bench.pace.onceSent = (done) => void (sent = done);
+  bench.backpressure.shouldWait = () => true;
+  bench.backpressure.onceSent = (done) => void (sent = done);
   bench.applier.committed([put(1)]);
   bench.applier.committed([put(2)]);
   await bench.iterations(3);
@@ -307,7 +307,7 @@ test('the next slice waits while too many events are still to be sent', async ()
 
 test('the pace hears how far the applier is behind', async () => {
   const bench = await Bench.open();
-  const asked = vi.spyOn(bench.pace, 'shouldWait');
+  const asked = vi.spyOn(bench.backpressure, 'shouldWait');
   bench.watchers.notify = (revision) => revision !== 3;
   bench.applier.committed([put(1), put(2), put(3), put(4), put(5)]);
   await bench.iterations(3);

@@ -36,8 +36,8 @@ test('the replicator waits while the pacer says so', async () => {
   const watchable = new WatchableStore(state, clock);
   const waits = signal();
   let sent = (): void => undefined;
-  vi.spyOn(watchable.pace, 'shouldWait').mockImplementation((stored) => stored === 100);
-  vi.spyOn(watchable.pace, 'onceSent').mockImplementation((done) => {
+  vi.spyOn(watchable.backpressure, 'shouldWait').mockImplementation((stored) => stored === 100);
+  vi.spyOn(watchable.backpressure, 'onceSent').mockImplementation((done) => {
     sent = done;
     waits.resolve();
   });

@@ -20,7 +20,7 @@ class Bench {
   applied = 0;
   committed = 0;
   readonly clock = new FiniteClock(1);
-  readonly pace = new ApplyBackpressure(this.clock, {
+  readonly backpressure = new ApplyBackpressure(this.clock, {
     queued: () => this.queued,
     sent: () => this.sent,
     waiting: () => this.waiting,
@@ -28,10 +28,10 @@ class Bench {
 
   /** The milliseconds that the applier waits, if so many events are sent in each. */
   waitedMs(sentPerMs: number): number {
-    if (!this.pace.shouldWait(this.applied, this.committed)) return 0;
+    if (!this.backpressure.shouldWait(this.applied, this.committed)) return 0;
     const begun = this.clock.now();
     const done = vi.fn<() => void>();
-    this.pace.onceSent(done);
+    this.backpressure.onceSent(done);
     while (done.mock.calls.length === 0) {
       this.sent += sentPerMs;
       this.clock.advance(1);
@@ -108,9 +108,9 @@ test('a store counts an event for each of its watchers, until it is taken', () =
   }
   const put = (): boolean => store.notify(store.rev() + 1, history.apply([{ type: 'put', key: 'k', value: 'v' }]));
   for (let i = 0; i < BACKLOG_EVENTS_MIN / watchers; i++) put();
-  expect(store.pace.shouldWait(0, 0)).toBe(false);
+  expect(store.backpressure.shouldWait(0, 0)).toBe(false);
   put();
-  expect(store.pace.shouldWait(0, 0)).toBe(true);
+  expect(store.backpressure.shouldWait(0, 0)).toBe(true);
   stream.take();
-  expect(store.pace.shouldWait(0, 0)).toBe(false);
+  expect(store.backpressure.shouldWait(0, 0)).toBe(false);
 });

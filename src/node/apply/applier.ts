@@ -36,7 +36,7 @@ export interface ApplierOptions {
   readonly clock: Clock;
   readonly state: AppliedState;
   readonly watchers: Pick<WatchableStore, 'notify' | 'afterNotified'>;
-  readonly pace: Pick<ApplyBackpressure, 'shouldWait' | 'onceSent'>;
+  readonly backpressure: Pick<ApplyBackpressure, 'shouldWait' | 'onceSent'>;
   /** May have decoded an entry's request already, and receives its outcome. */
   readonly proposals: Pick<Proposer, 'own' | 'settle'>;
   /** Starts the removal that a compaction requests; resolves when it is done. */
@@ -163,11 +163,11 @@ export class Applier {
 
   /** What the next slice waits for: the backend, events that are still to be sent, or the event loop. */
   #pause(): Promise<void> | undefined {
-    const { clock, state, pace } = this.#options;
+    const { clock, state, backpressure } = this.#options;
     const pressure = state.backend.pressure();
     if (pressure !== undefined) return this.#unlessReplaced(pressure);
     const committed = this.#index + this.#queue.length;
-    if (pace.shouldWait(this.#index, committed)) return new Promise((sent) => pace.onceSent(sent));
+    if (backpressure.shouldWait(this.#index, committed)) return new Promise((sent) => backpressure.onceSent(sent));
     return this.#queue.length > 0 ? nextTick(clock) : undefined;
   }
 

@@ -31,7 +31,7 @@ export interface ReplicatorOptions {
   readonly logThrottle: LogThrottle;
   readonly keys: CopiedKeys;
   readonly state: CopiedState;
-  readonly watchable: Pick<WatchableStore, 'notify' | 'afterNotified' | 'pace'>;
+  readonly watchable: Pick<WatchableStore, 'notify' | 'afterNotified' | 'backpressure'>;
   /** Describes this replica to the upstream. */
   readonly description: string;
   /** Called when a revision is stored. */
@@ -165,12 +165,13 @@ export class Replicator {
 
   async #follow(watch: UpstreamWatch): Promise<void> {
     const slices = new Slices(this.#options.clock);
-    const { pace } = this.#options.watchable;
+    const { backpressure } = this.#options.watchable;
     while (!this.#isStopped) {
       const revision = await watch.next();
       await this.#store(revision, watch);
       // Without backpressure, a flood of writes would fill the channels of streams whose clients keep up.
-      if (pace.shouldWait(revision.main, watch.newest)) await new Promise<void>((sent) => pace.onceSent(sent));
+      if (backpressure.shouldWait(revision.main, watch.newest))
+        await new Promise<void>((sent) => backpressure.onceSent(sent));
       else if (watch.hasNext && slices.isOver) await slices.next();
     }
   }
