@@ -2,13 +2,13 @@
  * Backups that are read slowly while the cluster works and fails. Each is restored, and must be a state that it had.
  */
 
-import { type Bytes, below, type Clock, type Prng, RequestError } from '../../src/base/index.ts';
+import { type Bytes, below, type Clock, type Prng } from '../../src/base/index.ts';
 import { AppliedState } from '../../src/node/apply/applied-state.ts';
 import type { HashAt, Node } from '../../src/node/index.ts';
 import { StoreHash } from '../../src/node/maintenance/store-hash.ts';
 import { pause } from '../../src/scheduler/index.ts';
 import { BoltReader, EtcdImport } from '../../src/snapshot/index.ts';
-import { RecordBackend, writeStore } from '../../src/storage/index.ts';
+import { errorCode, RecordBackend, writeStore } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { UNGATHERED } from '../support/ungathered.ts';
 import { ensure } from './violation.ts';
@@ -32,6 +32,14 @@ export async function backUp(node: Node, clock: Clock, prng: Prng): Promise<Hash
   return await new StoreHash(clock, await AppliedState.load(backend, clock), new AbortController().signal).at(0);
 }
 
+/**
+ * Long reads use the table, which lacks the newest records while it cannot be written. Not by instanceof: a mutant has
+ * its own copy of each class.
+ */
+export function isStoreUnavailable(error: unknown): boolean {
+  return ['noSpace', 'logFailed', 'stopped', 'tooManyRequests'].includes(errorCode(error) ?? '');
+}
+
 async function saved(node: Node, wait: () => Promise<void>): Promise<Buffer | undefined> {
   try {
     const snapshot = await node.snapshot();
@@ -47,7 +55,7 @@ async function saved(node: Node, wait: () => Promise<void>): Promise<Buffer | un
     return Buffer.concat(chunks);
   } catch (error) {
     // The store cannot be written, was closed, or has a stray record that its check has not deleted yet.
-    if (error instanceof RequestError || /has been closed|records, but there are/.test(String(error))) return undefined;
+    if (isStoreUnavailable(error) || /has been closed|records, but there are/.test(String(error))) return undefined;
     throw error;
   }
 }

@@ -494,6 +494,24 @@ export const MUTANTS: readonly Mutant[] = [
     'if (events < 0) this.#watchable.dequeued(events, false);',
   ),
 
+  // ---- Long reads ----
+  mutant(
+    2,
+    'snapshot-unpinned',
+    'a compaction removes records while a snapshot reads them',
+    'mvcc/compaction.ts',
+    'backend.isPinned === true',
+    'backend === undefined',
+  ),
+  mutant(
+    2,
+    'stray-not-repaired',
+    'a compacted record that has come back counts as corruption',
+    'node/maintenance/record-repair.ts',
+    'if (matches.length === 1)',
+    'if (matches.length === 0)',
+  ),
+
   // ---- Replicas ----
   mutant(
     35,

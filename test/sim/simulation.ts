@@ -10,11 +10,11 @@
  * history, and nothing that was acknowledged may be missing.
  */
 
-import { below, type Prng, RequestError, SeededPrng } from '../../src/base/index.ts';
+import { below, type Prng, SeededPrng } from '../../src/base/index.ts';
 import type { ClusterMember, HashAt, Node } from '../../src/node/index.ts';
 import { MemoryNetwork } from '../support/memory-network.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
-import { backUp } from './backups.ts';
+import { backUp, isStoreUnavailable } from './backups.ts';
 import { Clients } from './clients.ts';
 import type { Codes } from './code.ts';
 import { Consensus } from './consensus.ts';
@@ -302,8 +302,7 @@ export class Simulation {
       this.#hashes.set(key, known);
       ensure(hash === known, () => `at revision ${key} the hash of ${node.memberId} is ${hash}, of another ${known}`);
     } catch (error) {
-      // The hash reads the table, which lacks the newest records while it cannot be written.
-      if (error instanceof RequestError && ['noSpace', 'logFailed', 'stopped'].includes(error.code)) return;
+      if (isStoreUnavailable(error)) return;
       this.#violation ??= error;
     }
   }
