@@ -40,7 +40,7 @@ export async function torment(
   signal: AbortSignal,
   note: (text: string) => void,
 ): Promise<void> {
-  const startedAt = performance.now();
+  let startedAt = performance.now();
   const waitUntil = (atMs: number): Promise<void> =>
     sleep(Math.max(0, atMs - (performance.now() - startedAt)), undefined, { signal }).catch(() => {});
   const firstMembers = cluster.members.map(({ name }) => name);
@@ -50,6 +50,8 @@ export async function torment(
       if (signal.aborted) return;
       const what = await inject(cluster, fault);
       note(what);
+      // A rejoin takes as long as it takes. The later faults must not be cut short by it.
+      if (fault.kind === 'rejoin') startedAt = Math.max(startedAt, performance.now() - atMs - forMs);
       await waitUntil(atMs + forMs);
       await restore(cluster);
       note(`over: ${what}`);

@@ -8,11 +8,12 @@ import { firstFinding } from './campaign.ts';
 import { mutantOf } from './mutants.ts';
 import { seedsLike } from './settings.ts';
 
-/** One mutant of each kind: a disk, a promise, a read, a snapshot, a watch, a replica. */
+/** One mutant of each kind: a disk, a promise, a rejoin, a read, a snapshot, a watch, a replica. */
 const REPEATED = [
   'ack-before-sync',
   'accept-before-persist',
   'emptied-disk-forgiven',
+  'bootstrap-on-silence',
   'read-not-applied',
   'restore-forgotten',
   'batch-ends-one-late',

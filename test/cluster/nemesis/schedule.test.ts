@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { planFaults } from '../../../cluster/nemesis/index.ts';
+import { planFaults, withRejoins } from '../../../cluster/nemesis/index.ts';
 import { FAILPOINTS } from '../../../src/base/index.ts';
 
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed);
@@ -51,4 +51,12 @@ test('every kind of fault is planned, for existing members', () => {
   expect(cuts.every(({ one, other }) => one !== other && one < 3 && other < 3)).toBe(true);
   const targets = new Set(faults.map((fault) => ('target' in fault ? fault.target : 'leader')));
   expect(targets).toEqual(new Set(['leader', 0, 1, 2]));
+});
+
+test('a schedule with rejoins has every kind of lost disk, and no fault that needs an operator', () => {
+  const faults = withRejoins(planFaults(7, 3, 600_000), 7).map(({ fault }) => fault);
+  const losses = faults.flatMap((fault) => (fault.kind === 'rejoin' ? [fault.loss] : []));
+  expect(losses).toHaveLength(8);
+  expect(new Set(losses)).toEqual(new Set(['behind', 'two at once', 'partition', 'old returns']));
+  expect(faults.filter(({ kind }) => kind === 'join' || kind === 'empty disk')).toEqual([]);
 });
