@@ -13,7 +13,7 @@ const REPEATED = [
   'ack-before-sync',
   'accept-before-persist',
   'emptied-disk-forgiven',
-  'bootstrap-on-silence',
+  'two-replacements-at-once',
   'read-not-applied',
   'restore-forgotten',
   'batch-ends-one-late',

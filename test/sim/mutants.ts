@@ -226,7 +226,7 @@ export const MUTANTS: readonly Mutant[] = [
     'old.id === view.self',
   ),
   mutant(
-    5,
+    21,
     'two-replacements-at-once',
     'a replacement begins before the last one has finished',
     'node/repair/rejoin-rules.ts',
