@@ -117,6 +117,10 @@ test('the table: each flag once, with a default that it takes itself, a variable
   const listed = SECTIONS.flatMap(({ flags }) => flags);
   expect(new Set(listed.map(({ name }) => name)).size).toBe(listed.length);
   const own = new Set([
+    'auto-promote-learners',
+    'auto-recover-space',
+    'auto-recover-space-min-history',
+    'auto-rejoin',
     'backend-cache-bytes',
     'console',
     'quota-memory-bytes',

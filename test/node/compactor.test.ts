@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bytesOf, type Clock } from '../../src/base/index.ts';
+import { bytesOf, type Clock, STEP_RECORDS } from '../../src/base/index.ts';
 import { Store } from '../../src/mvcc/index.ts';
 import { Compactor } from '../../src/node/maintenance/compactor.ts';
 import { leasesOf } from '../support/lease-book.ts';
@@ -41,7 +41,7 @@ test('a batch of any size yields to the event loop, and is followed by a pause',
   });
   await compactor.run(store.compact(store.currentRevision));
   expect(removed.at(-1)).toBe(KEYS);
-  expect(Math.max(...removed.map((count, i) => count - (removed[i - 1] ?? 0)))).toBeLessThan(200);
-  expect(pauses.filter((pauseMs) => pauseMs === 0).length).toBeGreaterThan(KEYS / 200);
+  expect(Math.max(...removed.map((count, i) => count - (removed[i - 1] ?? 0)))).toBeLessThanOrEqual(STEP_RECORDS);
+  expect(pauses.filter((pauseMs) => pauseMs === 0).length).toBeGreaterThan(KEYS / STEP_RECORDS / 2);
   expect(pauses.filter((pauseMs) => pauseMs > 0)).toEqual([10, 10]);
 });

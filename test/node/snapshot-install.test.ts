@@ -10,6 +10,7 @@ import { SavedIndex } from '../../src/node/apply/saved-index.ts';
 import { SnapshotInstall } from '../../src/node/apply/snapshot-install.ts';
 import { configurationOf } from '../../src/raft/index.ts';
 import { decodeChecked, encodeChecked, noteKey } from '../../src/storage/backend/record-encoding.ts';
+import { openLayout } from '../../src/storage/backend/table-layout.ts';
 import { type DataDirectory, LevelDatabase, LevelDatabases, NodeDisk } from '../../src/storage/index.ts';
 import { chunksOf, given, openSmall } from '../suites/snapshot.suite.ts';
 import { openFilesIn } from '../support/open-files.ts';
@@ -108,7 +109,7 @@ test('long keys are whole in an index that is built from the records', async () 
 
 /** Moves the note of the saved index to where earlier builds have it. */
 async function noteAsEarlier(name: string): Promise<void> {
-  const table = await LevelDatabase.open(`${root}/${name}/member/db`);
+  const table = await openLayout(await LevelDatabase.open(`${root}/${name}/member/db`));
   const key = noteKey('index');
   const crc = present(decodeChecked(key, present(table.get(key), 'the note')), 'its CRC');
   const batch = table.batch();

@@ -243,7 +243,7 @@ test('election timeouts are spread over twice the election ticks', () => {
 
 test('wrong use is an error', () => {
   const raft = leader();
-  expect(() => raft.persisted(999)).toThrow('write 999 is not under way');
+  expect(() => raft.persisted(999)).toThrow('write 999 is not in flight');
   expect(() => raft.propose([])).toThrow('nothing to propose');
   expect(() => hear(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 })).toThrow('both lead term');
   expect(() => hear(raft, '2', { kind: 'appendEntriesAccepted', index: 99 })).toThrow('accepted 99, beyond');

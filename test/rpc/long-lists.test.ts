@@ -9,7 +9,7 @@ import { FakeMember } from '../support/fake-member.ts';
 import { longAnswer } from '../support/long-answer.ts';
 import { people, testAuth, tokenOf } from '../support/test-auth.ts';
 
-const COUNT = 600;
+const COUNT = 3600;
 /** In no order. */
 const NAMES: readonly string[] = Array.from({ length: COUNT }, (_, i) => `n\u20ac${(i * 7919) % COUNT}`);
 

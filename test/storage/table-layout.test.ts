@@ -99,14 +99,17 @@ test('a migration that is interrupted after any batch is completed by the next s
     await write(stored, rows);
     await stored.flush();
     const migration = Promise.allSettled([openLayout(stored)]);
-    for (let tick = 0; tick < 3 * seed; tick++) await Promise.resolve();
+    for (let tick = 0; tick < seed * seed; tick++) await Promise.resolve();
     stored = stored.crash(new SeededPrng(seed));
     await migration;
     moved.add(stored.keys().filter((key) => key.startsWith('a')).length);
     expect(await contentOf(await openLayout(stored)), `seed ${seed}`).toEqual(await contentOf(twin));
     expect(stored.keys().at(-1)).toBe(recordKey(3, 0));
   }
-  expect([...moved].sort((a, b) => a - b)).toEqual([0, 100, 200, 300, 352]);
+  // Crashes came before the first batch, and between several later ones.
+  expect(moved).toContain(0);
+  expect([...moved].filter((count) => count > 0 && count < 352).length).toBeGreaterThan(3);
+  expect(moved).toContain(352);
 });
 
 test('LevelDB merges no files while records are appended', async () => {

@@ -9,7 +9,9 @@ import { LevelDatabase, sharedScanner } from '../../src/storage/index.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 
 /** LevelDB ends a file after the row that takes it beyond 2 MiB. */
-const LARGE = randomBytes(2_200_000);
+const LARGE = randomBytes(2_200_000).fill(0, 0, 1);
+/** Keys of records, which the table's layout stores unchanged. */
+const [j, k, z] = ['r1', 'r2', 'r3'];
 
 async function opened(): Promise<LevelDatabase> {
   const directory = await makeTemporaryDirectory();
@@ -48,15 +50,15 @@ type SlowRead = (table: LevelDatabase) => Promise<() => Promise<unknown>>;
  */
 async function overwrittenDuring(read: SlowRead): Promise<Bytes | undefined> {
   const table = await opened();
-  await flushed(table, { j: bytesOf('1') });
-  await flushed(table, { z: bytesOf('1') });
-  await flushed(table, { j: bytesOf('2'), k: bytesOf('old'), z: bytesOf('2') });
+  await flushed(table, { [j]: bytesOf('1') });
+  await flushed(table, { [z]: bytesOf('1') });
+  await flushed(table, { [j]: bytesOf('2'), [k]: bytesOf('old'), [z]: bytesOf('2') });
   const end = await read(table);
-  await flushed(table, { j: bytesOf('3'), k: LARGE });
-  await compact(table, 'k');
+  await flushed(table, { [j]: bytesOf('3'), [k]: LARGE });
+  await compact(table, k);
   await end();
-  await compact(table, 'j');
-  return table.get('k');
+  await compact(table, j);
+  return table.get(k);
 }
 
 test('the bundled LevelDB has the bug: an iterator that stays open brings an old value back', async () => {
@@ -71,7 +73,7 @@ test('the bundled LevelDB has the bug: an iterator that stays open brings an old
 
 test('a scan that stays open does not', async () => {
   const value = await overwrittenDuring(async (table) => {
-    const chunks = table.scan('a', 'z')[Symbol.asyncIterator]();
+    const chunks = table.scan('r', 's')[Symbol.asyncIterator]();
     await chunks.next();
     return async () => await chunks.return?.();
   });
@@ -81,8 +83,8 @@ test('a scan that stays open does not', async () => {
 test('nor does the scan of another thread', async () => {
   const value = await overwrittenDuring(async (table) => {
     const share = table.share();
-    const chunks = sharedScanner(table.path, share.port).scan('a', 'z')[Symbol.asyncIterator]();
-    expect((await chunks.next()).value).toHaveLength(2);
+    const chunks = sharedScanner(table.path, share.port).scan('r', 's')[Symbol.asyncIterator]();
+    expect((await chunks.next()).value).toHaveLength(3);
     return async () => {
       await chunks.return?.();
       share.close();
@@ -97,30 +99,30 @@ test('a write waits for the chunk that another thread reads, or until that threa
   const granted = new Promise((resolve) => share.port.once('message', resolve));
   share.port.postMessage('lock', []);
   expect(await granted).toBe(table.path);
-  const writing = flushed(table, { k: bytesOf('v') });
+  const writing = flushed(table, { [k]: bytesOf('v') });
   // This takes longer than the write would.
-  await flushed(await opened(), { k: LARGE });
-  expect(table.get('k')).toBeUndefined();
+  await flushed(await opened(), { [k]: LARGE });
+  expect(table.get(k)).toBeUndefined();
   share.close();
   await writing;
-  expect(table.get('k')).toBeDefined();
+  expect(table.get(k)).toBeDefined();
 });
 
 test("another thread's scan continues after a reopen, and fails when the table is closed", async () => {
   const table = await opened();
-  await flushed(table, Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'f'].map((key) => [key, LARGE])));
+  await flushed(table, Object.fromEntries(['r1', 'r2', 'r3', 'r4', 'r5', 'r6'].map((key) => [key, LARGE])));
   const share = table.share();
   onTestFinished(() => share.close());
   const keys: string[] = [];
   const scan = async (): Promise<void> => {
-    for await (const rows of sharedScanner(table.path, share.port).scan('a', 'z')) {
+    for await (const rows of sharedScanner(table.path, share.port).scan('r', 's')) {
       keys.push(...rows.map(([key]) => key));
       if (keys.length === 1) await table.reopen();
       if (keys.length === 4) await table.close();
     }
   };
   await expect(scan()).rejects.toThrow('closed');
-  expect(keys.slice(0, 4)).toEqual(['a', 'b', 'c', 'd']);
+  expect(keys.slice(0, 4)).toEqual(['r1', 'r2', 'r3', 'r4']);
 });
 
 test('reads share the lock, and nobody overtakes a write that waits', async () => {

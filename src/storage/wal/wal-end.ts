@@ -90,7 +90,7 @@ export function classifyFormat1End({ path, file, tag, at, read }: SegmentEnd): W
  * and loading them takes longer than reading its records.
  */
 export async function bytesToRead(file: DiskFile, fileBytes: number): Promise<number> {
-  const chunk = new Uint8Array(CHUNK_BYTES);
+  const chunk = new Uint8Array(Math.min(CHUNK_BYTES, fileBytes));
   let end = fileBytes;
   while (end > 0) {
     const at = Math.max(0, end - CHUNK_BYTES);

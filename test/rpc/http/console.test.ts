@@ -164,7 +164,7 @@ test('a page of a search ends after a while, and others run meanwhile', async ()
     return Promise.resolve([{ key: `${key}a`, modRevision: 1, version: 1 }]);
   };
   const { children, next } = await keysWith(firstOf, { prefix: '', from: '', limit: 100, text: 'b' }, clock);
-  expect([children.length, next.length, looks, clock.delays.length]).toEqual([0, 1601, 800, 199]);
+  expect([children.length, next.length, looks, clock.delays.length]).toEqual([0, 1601, 800, 99]);
 });
 
 test('others run between the looks for a level of the tree', async () => {
@@ -176,7 +176,7 @@ test('others run between the looks for a level of the tree', async () => {
     return Promise.resolve([{ key: `${key}a`, modRevision: 1, version: 1 }]);
   };
   await childrenOf(firstOf, { prefix: '', from: '', limit: 100, folders: true }, clock);
-  expect([looks, clock.delays.length]).toEqual([100, 24]);
+  expect([looks, clock.delays.length]).toEqual([100, 12]);
 });
 
 test('a question is read, answered and sent in turns of their own', async () => {
