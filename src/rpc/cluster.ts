@@ -42,7 +42,7 @@ async function memberList(member: Member, request: Bytes): Promise<Message> {
 
 async function memberAdd(member: Member, request: Bytes): Promise<Message> {
   const { peerURLs, isLearner } = decodeMessage(pb.MemberAddRequest, request);
-  const added = await member.changes.add(checkedUrls(peerURLs), isLearner === true);
+  const added = await member.changes.add(checkedUrls(peerURLs), isLearner);
   return encodeMessage(pb.MemberAddResponse, { ...respond(member), member: fieldsOf(added) });
 }
 

@@ -17,4 +17,4 @@ export { EtcdImport } from './etcd/etcd-import.ts';
 export { summarizeEtcd } from './etcd/etcd-summary.ts';
 export { fromPeerSnapshot, summarizePeerSnapshot } from './peer/peer-reader.ts';
 export { encodePeerSnapshot } from './peer/peer-writer.ts';
-export { boltSourceOf, type SnapshotFile, unnamedFile, withSnapshotFile, writeAll } from './snapshot-file.ts';
+export { boltSourceOf, type SnapshotFile, unnamedFile, withSnapshotFile } from './snapshot-file.ts';

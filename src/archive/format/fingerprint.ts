@@ -4,7 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { Change } from './changes.ts';
+import type { Bytes } from '../../base/index.ts';
 
 export interface Fingerprint {
   readonly all: string;
@@ -14,7 +14,9 @@ export interface Fingerprint {
 
 const HEX_DIGITS = 8;
 
-export function fingerprintOf(changes: Iterable<Pick<Change, 'isDelete' | 'keyValue'>>): Fingerprint {
+export function fingerprintOf(
+  changes: Iterable<{ readonly isDelete: boolean; readonly keyValue: Bytes }>,
+): Fingerprint {
   const [all, puts] = [createHash('sha256'), createHash('sha256')];
   for (const { isDelete, keyValue } of changes) {
     all.update(keyValue);

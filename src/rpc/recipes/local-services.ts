@@ -48,7 +48,7 @@ export class LocalServices {
     });
     const answer = decodeMessage(pb.TxnResponse, await this.#unary('/etcdserverpb.KV/Txn', request));
     return {
-      succeeded: answer.succeeded === true,
+      succeeded: answer.succeeded,
       revision: numberOf(answer.header?.revision),
       pairs: (answer.responses ?? []).map((response) => keyValueOf(response.response_range)),
     };
