@@ -88,7 +88,7 @@ export interface Progress {
 }
 
 /** What a watcher received, in order: at each index a revision and the mark of its events. */
-export interface Told {
+export interface WatcherHistory {
   readonly name: string;
   readonly prefix: string;
   readonly without: 'put' | 'delete' | undefined;

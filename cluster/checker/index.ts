@@ -13,8 +13,8 @@ export {
   type Put,
   type Read,
   type Swap,
-  type Told,
   tookEffect,
+  type WatcherHistory,
   type Write,
 } from './history.ts';
 export { checkLeases, type LeaseLife } from './leases.ts';

@@ -17,17 +17,17 @@ const ABSENT = '';
 export const REGISTER: Machine<Operation> = {
   initial: ABSENT,
   step(state, operation) {
-    const answered = operation.outcome === 'ok';
+    const completed = operation.outcome === 'ok';
     switch (operation.kind) {
       case 'put':
       case 'pair':
         return operation.value;
       case 'delete':
-        return !answered || operation.found === (state !== ABSENT) ? ABSENT : undefined;
+        return !completed || operation.found === (state !== ABSENT) ? ABSENT : undefined;
       case 'swap': {
         const swaps = state === operation.expected;
         const after = swaps ? operation.value : state;
-        if (!answered) return after;
+        if (!completed) return after;
         if (operation.swapped) return swaps ? after : undefined;
         return !swaps && state === (operation.seen ?? ABSENT) ? after : undefined;
       }

@@ -16,10 +16,10 @@ import type { RevisionLog } from './revision-log.ts';
 
 export function checkReads(operations: readonly Operation[], log: RevisionLog): Check {
   const findings = new Findings();
-  const answered = operations.filter(({ outcome }) => outcome === 'ok');
-  const acknowledged = new Acknowledged(answered);
+  const completed = operations.filter(({ outcome }) => outcome === 'ok');
+  const acknowledged = new Acknowledged(completed);
   let count = 0;
-  for (const operation of answered) {
+  for (const operation of completed) {
     const { kind, key, revision, invokedAt } = operation;
     if (!(kind === 'read' && operation.serializable)) {
       const before = acknowledged.before(invokedAt);
@@ -47,9 +47,9 @@ class Acknowledged {
   readonly #times: readonly number[];
   readonly #highest: readonly number[];
 
-  constructor(answered: readonly Operation[]) {
+  constructor(completed: readonly Operation[]) {
     // A serializable read counts, too: a member had applied its revision, so it was committed.
-    const inOrder = answered.toSorted((a, b) => a.completedAt - b.completedAt);
+    const inOrder = completed.toSorted((a, b) => a.completedAt - b.completedAt);
     this.#times = inOrder.map(({ completedAt }) => completedAt);
     let highest = 0;
     this.#highest = inOrder.map(({ revision }) => {

@@ -11,12 +11,12 @@
 
 import { Findings } from '../report/index.ts';
 import { type Check, check } from './check.ts';
-import type { LoggedEvent, Told } from './history.ts';
+import type { LoggedEvent, WatcherHistory } from './history.ts';
 import { markOf, type RevisionLog } from './revision-log.ts';
 
 /** `through`: the newest revision of the run. `compactedThrough`: the newest that anyone asked to be compacted. */
 export function checkWatches(
-  watchers: readonly Told[],
+  watchers: readonly WatcherHistory[],
   log: RevisionLog,
   through: number,
   compactedThrough: number,
@@ -36,7 +36,7 @@ export function checkWatches(
   return check('no watcher was told too little, too much or out of order', count, findings);
 }
 
-function checkOrder(notified: Told, log: RevisionLog, through: number, findings: Findings): void {
+function checkOrder(notified: WatcherHistory, log: RevisionLog, through: number, findings: Findings): void {
   let at = 0;
   let gap = 0;
   const surplus = (): void => {
@@ -59,11 +59,11 @@ function checkOrder(notified: Told, log: RevisionLog, through: number, findings:
   while (at < notified.revisions.length) surplus();
 }
 
-export function concerns(notified: Pick<Told, 'prefix' | 'without'>, { type, key }: LoggedEvent): boolean {
+export function concerns(notified: Pick<WatcherHistory, 'prefix' | 'without'>, { type, key }: LoggedEvent): boolean {
   return type !== notified.without && key.startsWith(notified.prefix);
 }
 
-function checkGaps(notified: Told, compactedThrough: number, findings: Findings): void {
+function checkGaps(notified: WatcherHistory, compactedThrough: number, findings: Findings): void {
   for (const { from, to } of notified.gaps) {
     if (to <= from) findings.add(`was cancelled at ${from} for a compaction at ${to}, which does not concern it`);
     if (to > compactedThrough) findings.add(`was cancelled for a compaction at ${to}, which nobody asked for`);
@@ -73,7 +73,7 @@ function checkGaps(notified: Told, compactedThrough: number, findings: Findings)
 /**
  * After a progress notification no event at or below its revision may arrive, and it is never below an earlier event.
  */
-function checkProgress(notified: Told, findings: Findings): void {
+function checkProgress(notified: WatcherHistory, findings: Findings): void {
   for (const { after, revision } of notified.progress) {
     const reached = notified.revisions[after - 1] ?? 0;
     if (revision < reached) findings.add(`got progress to revision ${revision} after an event of revision ${reached}`);
@@ -85,7 +85,7 @@ function checkProgress(notified: Told, findings: Findings): void {
 }
 
 /** What was there before an event, where it can still be read: it cannot when a compaction has come in between. */
-function checkPrevious(notified: Told, log: RevisionLog, compactedThrough: number, findings: Findings): void {
+function checkPrevious(notified: WatcherHistory, log: RevisionLog, compactedThrough: number, findings: Findings): void {
   for (const { revision, key, previous } of notified.previous) {
     const before = log.stateOf(key, revision - 1);
     const wanted = before?.value === undefined ? 0 : before.revision;

@@ -26,7 +26,7 @@ export function checkWrites(
   leases: readonly LeaseLife[] = [],
 ): Check {
   const findings = new Findings();
-  const places = placesOf(log);
+  const revisionsByValue = revisionsByValueOf(log);
   const tracker = new Map<string, Write>();
   const deletes = new Map<string, { made: number; perhaps: number }>();
   for (const { keys } of leases) for (const key of keys) deletes.set(key, { made: 0, perhaps: 1 });
@@ -44,7 +44,7 @@ export function checkWrites(
     if (operation.outcome === 'unknown') tally.perhaps++;
     deletes.set(operation.key, tally);
   }
-  for (const [value, at] of places) checkFate(value, at, tracker.get(value), findings);
+  for (const [value, at] of revisionsByValue) checkFate(value, at, tracker.get(value), findings);
   checkDeletes(log, deletes, findings);
   return check('no acknowledged write is lost, no refused one is there', count, findings);
 }
@@ -69,17 +69,17 @@ function same(one: readonly LoggedEvent[], other: readonly LoggedEvent[]): boole
 }
 
 /** The revisions at which each value was put. */
-function placesOf(log: RevisionLog): ReadonlyMap<string, readonly number[]> {
-  const places = new Map<string, number[]>();
+function revisionsByValueOf(log: RevisionLog): ReadonlyMap<string, readonly number[]> {
+  const revisionsByValue = new Map<string, number[]>();
   for (const key of log.keys) {
     for (const { revision, value } of log.versionsOf(key)) {
       if (value === undefined) continue;
-      const revisions = places.get(value) ?? [];
+      const revisions = revisionsByValue.get(value) ?? [];
       if (!revisions.includes(revision)) revisions.push(revision);
-      places.set(value, revisions);
+      revisionsByValue.set(value, revisions);
     }
   }
-  return places;
+  return revisionsByValue;
 }
 
 function checkFate(value: string, at: readonly number[], write: Write | undefined, findings: Findings): void {

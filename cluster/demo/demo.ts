@@ -157,11 +157,11 @@ export class Demo {
     const half = Math.floor(this.#stanzas / 2);
     const lost: Write[] = [];
     // Asked shortly before, so that the kill itself waits for nothing.
-    let asked: Promise<void> | undefined;
+    let delayRequest: Promise<void> | undefined;
     let restarting: Promise<ServerProcess> | undefined;
     const restart = async (): Promise<ServerProcess> => {
       await first.kill('SIGKILL');
-      await asked;
+      await delayRequest;
       const startedAt = performance.now();
       const second = await this.#start(dataDir);
       this.#note('killed and started again', 1, startedAt);
@@ -173,7 +173,7 @@ export class Demo {
       this.#stanzas,
       this.#putsAround(half, {
         soon: () => {
-          asked = this.#readLoopDelay(first).catch(() => {});
+          delayRequest = this.#readLoopDelay(first).catch(() => {});
         },
         now: () => {
           restarting ??= restart();
@@ -216,9 +216,9 @@ export class Demo {
   }
 
   async *#changes(): AsyncGenerator<Write, void, undefined> {
-    const place = new Map(this.#keys.map((key, at) => [key, at % THIRDS]));
+    const thirdOf = new Map(this.#keys.map((key, at) => [key, at % THIRDS]));
     for await (const { key, stanza } of dumpAvail(this.#options.packagesMax)) {
-      const third = place.get(key);
+      const third = thirdOf.get(key);
       if (third === 0) yield { kind: 'put', key, value: `${stanza}\nDemo-Pass: 2` };
       if (third === 1) yield { kind: 'delete', key };
     }

@@ -71,8 +71,9 @@ export class Replay {
       }
     }
     if (this.#options.filters.includes('noDelete')) return;
-    for (const [key, told] of this.#held) {
-      if (!store.has(key)) this.findings.add(`${key} was told at revision ${told.modRevision} and is not in the store`);
+    for (const [key, replayed] of this.#held) {
+      if (!store.has(key))
+        this.findings.add(`${key} was told at revision ${replayed.modRevision} and is not in the store`);
     }
   }
 

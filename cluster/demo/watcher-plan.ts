@@ -68,11 +68,11 @@ export function watches(plan: WatcherPlan, key: string): boolean {
 }
 
 function kindOf(i: number): WatcherKind {
-  const place = i % 100;
-  if (place < 50) return 'key';
-  if (place < 70) return 'prefix';
-  if (place < 95) return 'range';
-  return place < 99 ? 'section' : 'all';
+  const percentile = i % 100;
+  if (percentile < 50) return 'key';
+  if (percentile < 70) return 'prefix';
+  if (percentile < 95) return 'range';
+  return percentile < 99 ? 'section' : 'all';
 }
 
 function keysFor(kind: WatcherKind, prng: Prng, keys: readonly string[]): { key: string; end: string | undefined } {

@@ -11,7 +11,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join, relative } from 'node:path';
 import { messageOf } from '../../src/base/index.ts';
 
-export interface Answer {
+export interface ControlResponse {
   readonly ok: boolean;
   readonly text: string;
 }
@@ -42,7 +42,7 @@ export async function serveControl(
 }
 
 /** Sends a command to the runner and resolves to its response. */
-export async function callControl(directory: string, words: readonly string[]): Promise<Answer> {
+export async function callControl(directory: string, words: readonly string[]): Promise<ControlResponse> {
   const socket = connect({ path: socketPath(directory) });
   try {
     await once(socket, 'connect');
@@ -54,7 +54,7 @@ export async function callControl(directory: string, words: readonly string[]): 
   let text = '';
   for await (const part of socket) text += String(part);
   if (text === '') throw new Error('the runner ended before it answered');
-  return JSON.parse(text) as Answer;
+  return JSON.parse(text) as ControlResponse;
 }
 
 async function converse(socket: Socket, handle: (words: readonly string[]) => Promise<string>): Promise<void> {
@@ -71,7 +71,10 @@ async function converse(socket: Socket, handle: (words: readonly string[]) => Pr
   if (!socket.destroyed) socket.end(`${JSON.stringify(response)}\n`);
 }
 
-async function responseTo(request: string, handle: (words: readonly string[]) => Promise<string>): Promise<Answer> {
+async function responseTo(
+  request: string,
+  handle: (words: readonly string[]) => Promise<string>,
+): Promise<ControlResponse> {
   try {
     const words: unknown = JSON.parse(request);
     if (!Array.isArray(words)) throw new TypeError('a list of words is wanted');

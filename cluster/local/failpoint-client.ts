@@ -16,25 +16,25 @@ export class FailpointClient {
 
   /** Rejects if the member does not respond, or does not know the failpoint or the terms. */
   async arm(name: string, terms: string): Promise<void> {
-    await this.#ask('PUT', name, terms);
+    await this.#send('PUT', name, terms);
   }
 
   async disarm(name: string): Promise<void> {
-    await this.#ask('DELETE', name);
+    await this.#send('DELETE', name);
   }
 
   /** Turns off all failpoints. */
   async disarmAll(): Promise<void> {
-    const armed = (await this.#ask('GET', '')).split('\n').filter((line) => /=./.test(line));
+    const armed = (await this.#send('GET', '')).split('\n').filter((line) => /=./.test(line));
     for (const line of armed) await this.disarm(line.slice(0, line.indexOf('=')));
   }
 
   /** How often the failpoint was carried out since it was set. */
   async count(name: string): Promise<number> {
-    return Number(await this.#ask('GET', `${name}/count`));
+    return Number(await this.#send('GET', `${name}/count`));
   }
 
-  async #ask(method: string, path: string, body?: string): Promise<string> {
+  async #send(method: string, path: string, body?: string): Promise<string> {
     const signal = AbortSignal.timeout(RESPONSE_WITHIN_MS);
     const response = await fetch(`${this.#url}/${path}`, { method, signal, ...(body === undefined ? {} : { body }) });
     const text = await response.text();

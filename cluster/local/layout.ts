@@ -12,7 +12,7 @@
 
 import type { Address } from '../proxy/index.ts';
 
-export interface MemberPlace {
+export interface MemberAddresses {
   readonly name: string;
   /** The scheme of both ports. */
   readonly scheme: 'http' | 'https';
@@ -50,7 +50,7 @@ export const LOOPBACK_HOSTS: readonly string[] = [
 ];
 
 /** The addresses of member number `number`, from 1. */
-export function placeOf(number: number, layout: Layout): MemberPlace {
+export function addressesOf(number: number, layout: Layout): MemberAddresses {
   // n1 has etcd's ports, the others those of etcd's own local cluster.
   const offset = number === 1 ? 0 : number * PORTS_BETWEEN;
   const { firstPort } = layout;
@@ -72,22 +72,22 @@ function linkedHost(number: number): string {
   return `127.0.0.${10 + number}`;
 }
 
-export function clientEndpointOf(place: MemberPlace): string {
-  return `${LOOPBACK}:${place.clientPort}`;
+export function clientEndpointOf(addresses: MemberAddresses): string {
+  return `${LOOPBACK}:${addresses.clientPort}`;
 }
 
-export function failpointAddressOf(place: MemberPlace): string {
-  return `${LOOPBACK}:${place.failpointPort}`;
+export function failpointAddressOf(addresses: MemberAddresses): string {
+  return `${LOOPBACK}:${addresses.failpointPort}`;
 }
 
 /** Where other members call it. */
-export function peerCalledOf(place: MemberPlace): Address {
-  return { host: LOOPBACK, port: place.peerPort };
+export function peerCalledOf(addresses: MemberAddresses): Address {
+  return { host: LOOPBACK, port: addresses.peerPort };
 }
 
 /** The member's peer URL. */
-export function peerUrlOf(place: MemberPlace): string {
-  return `${place.scheme}://${LOOPBACK}:${place.peerPort}`;
+export function peerUrlOf(addresses: MemberAddresses): string {
+  return `${addresses.scheme}://${LOOPBACK}:${addresses.peerPort}`;
 }
 
 /** How a member finds its cluster at its first start. */
@@ -98,15 +98,15 @@ export interface Joining {
 }
 
 /** The flags of a member. */
-export function flagsOf(place: MemberPlace, dataDir: string, joining: Joining): readonly string[] {
-  const client = `${place.scheme}://${clientEndpointOf(place)}`;
+export function flagsOf(addresses: MemberAddresses, dataDir: string, joining: Joining): readonly string[] {
+  const client = `${addresses.scheme}://${clientEndpointOf(addresses)}`;
   return [
-    `--name=${place.name}`,
+    `--name=${addresses.name}`,
     `--data-dir=${dataDir}`,
     `--listen-client-urls=${client}`,
     `--advertise-client-urls=${client}`,
-    `--listen-peer-urls=${place.scheme}://${place.peerListen.host}:${place.peerListen.port}`,
-    `--initial-advertise-peer-urls=${peerUrlOf(place)}`,
+    `--listen-peer-urls=${addresses.scheme}://${addresses.peerListen.host}:${addresses.peerListen.port}`,
+    `--initial-advertise-peer-urls=${peerUrlOf(addresses)}`,
     `--initial-cluster=${joining.initialCluster}`,
     `--initial-cluster-state=${joining.state}`,
   ];

@@ -11,22 +11,22 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, type Credentials, connect, type MemberInfo } from '../../src/client/index.ts';
 import { type ClusterTls, makeClusterTls } from '../certificates/index.ts';
 import { requireBuilt } from '../process/index.ts';
-import { CAN_TELL_OWNERS, type Link } from '../proxy/index.ts';
+import { CAN_FIND_SOCKET_OWNERS, type Link } from '../proxy/index.ts';
 import { FailpointClient } from './failpoint-client.ts';
 import {
+  addressesOf,
   clientEndpointOf,
   failpointAddressOf,
   type Joining,
   type Layout,
   LOOPBACK_HOSTS,
   MEMBERS_MAX,
-  type MemberPlace,
+  type MemberAddresses,
   peerUrlOf,
-  placeOf,
 } from './layout.ts';
 import { endLeftovers, type Leftover } from './leftovers.ts';
 import { Member } from './member.ts';
-import { type ClusterView, Monitor, WHO_ASKS } from './monitor.ts';
+import { type ClusterView, LOGIN_REQUIRED, Monitor } from './monitor.ts';
 import { PeerLinks } from './peer-links.ts';
 
 export interface LocalClusterOptions {
@@ -76,7 +76,7 @@ const LOOK_EVERY_MS = 100;
 const READY_WITHIN_MS = 120_000;
 const CHANGE_WITHIN_MS = 30_000;
 /** The emptied member may have to wait until others start and tell it. */
-const TURNED_AWAY_WITHIN_MS = 120_000;
+const REJECTED_WITHIN_MS = 120_000;
 
 export class LocalCluster {
   readonly directory: string;
@@ -90,7 +90,7 @@ export class LocalCluster {
   private constructor(options: LocalClusterOptions, clusterTls: ClusterTls | undefined) {
     this.#options = options;
     this.#clusterTls = clusterTls;
-    this.#layout = { firstPort: options.firstPort, linked: CAN_TELL_OWNERS, secure: clusterTls !== undefined };
+    this.#layout = { firstPort: options.firstPort, linked: CAN_FIND_SOCKET_OWNERS, secure: clusterTls !== undefined };
     this.#monitor = new Monitor(clusterTls?.client, options.credentials);
     this.directory = resolve(options.directory);
     this.#links = new PeerLinks(() => this.#pids());
@@ -117,7 +117,7 @@ export class LocalCluster {
     const cluster = new LocalCluster(options, clusterTls);
     try {
       for (const { number, joining } of known.length > 0 ? known : cluster.#fresh(options.size)) {
-        await cluster.#links.addMember(cluster.#place(number, joining).place);
+        await cluster.#links.addMember(cluster.#createMember(number, joining).addresses);
       }
       for (const member of cluster.members) await member.start();
       await cluster.#remember();
@@ -139,7 +139,7 @@ export class LocalCluster {
 
   /** The members' client endpoints. */
   get endpoints(): readonly string[] {
-    return this.members.map(({ place }) => clientEndpointOf(place));
+    return this.members.map(({ addresses }) => clientEndpointOf(addresses));
   }
 
   /** Throws if there is no member of that name. */
@@ -163,7 +163,7 @@ export class LocalCluster {
       const running = view.members.filter(({ role }) => role !== 'down' && role !== 'paused');
       const led = running.every(({ status }) => status !== undefined && status.leader !== 0n);
       if (led && view.leader !== undefined) return view;
-      if (running.some(({ role }) => role === 'guarded')) throw new Error(WHO_ASKS);
+      if (running.some(({ role }) => role === 'guarded')) throw new Error(LOGIN_REQUIRED);
       if (Date.now() > giveUpAt) throw new Error(`no leader within ${withinMs} ms; see the logs in ${this.directory}`);
       if (running.length === 0) throw new Error(`no member runs; see the logs in ${this.directory}`);
       await sleep(LOOK_EVERY_MS);
@@ -192,7 +192,7 @@ export class LocalCluster {
 
   /** Resolves when a member has ended by itself. Rejects if it keeps running. */
   async untilRejected(name: string): Promise<void> {
-    const giveUpAt = Date.now() + TURNED_AWAY_WITHIN_MS;
+    const giveUpAt = Date.now() + REJECTED_WITHIN_MS;
     while (this.member(name).state !== 'down') {
       if (Date.now() > giveUpAt) throw new Error(`${name} goes on, though all that it had on disk is gone`);
       await sleep(LOOK_EVERY_MS);
@@ -243,14 +243,14 @@ export class LocalCluster {
   async add({ isLearner = false }: { readonly isLearner?: boolean } = {}): Promise<string> {
     const number = Array.from({ length: MEMBERS_MAX }, (_, i) => i + 1).find((free) => !this.#members.has(free));
     if (number === undefined) throw new Error(`a local cluster has ${MEMBERS_MAX} members at most`);
-    const place = placeOf(number, this.#layout);
+    const addresses = addressesOf(number, this.#layout);
     // First, because the cluster would count a member whose address is taken and that never comes.
-    await this.#links.addMember(place);
-    const joining = await this.#joining(place, isLearner).catch(async (error: unknown) => {
-      await this.#links.removeMember(place.name);
+    await this.#links.addMember(addresses);
+    const joining = await this.#joining(addresses, isLearner).catch(async (error: unknown) => {
+      await this.#links.removeMember(addresses.name);
       throw error;
     });
-    const member = this.#place(number, joining);
+    const member = this.#createMember(number, joining);
     await member.forget();
     await member.start();
     await this.#remember();
@@ -258,14 +258,14 @@ export class LocalCluster {
   }
 
   /** Asks the cluster to add the member. Resolves to what the member needs to join. */
-  #joining(place: MemberPlace, isLearner: boolean): Promise<Joining> {
+  #joining(addresses: MemberAddresses, isLearner: boolean): Promise<Joining> {
     return this.#change(async (client) => {
-      const url = peerUrlOf(place);
+      const url = peerUrlOf(addresses);
       const before = await client.memberList();
       // An earlier attempt whose response was lost may have added it.
       const isKnown = before.members.some(({ peerUrls }) => peerUrls.includes(url));
       const { members } = isKnown ? before : await client.memberAdd([url], { isLearner });
-      const namedAs = ({ name, peerUrls }: MemberInfo): string => (peerUrls.includes(url) ? place.name : name);
+      const namedAs = ({ name, peerUrls }: MemberInfo): string => (peerUrls.includes(url) ? addresses.name : name);
       const urls = members.flatMap((member) => member.peerUrls.map((each) => `${namedAs(member)}=${each}`));
       return { initialCluster: urls.join(','), state: 'existing' };
     });
@@ -311,19 +311,19 @@ export class LocalCluster {
 
   #fresh(size: number): readonly { readonly number: number; readonly joining: Joining }[] {
     const numbers = Array.from({ length: size }, (_, i) => i + 1);
-    const places = numbers.map((number) => placeOf(number, this.#layout));
-    const initialCluster = places.map((place) => `${place.name}=${peerUrlOf(place)}`).join(',');
+    const founders = numbers.map((number) => addressesOf(number, this.#layout));
+    const initialCluster = founders.map((addresses) => `${addresses.name}=${peerUrlOf(addresses)}`).join(',');
     return numbers.map((number) => ({ number, joining: { initialCluster, state: 'new' } }));
   }
 
-  #place(number: number, joining: Joining): Member {
-    const place = placeOf(number, this.#layout);
-    const member = new Member(place, {
+  #createMember(number: number, joining: Joining): Member {
+    const addresses = addressesOf(number, this.#layout);
+    const member = new Member(addresses, {
       command: this.#options.command,
       flags: [...(this.#options.flags ?? []), ...(this.#clusterTls?.flags ?? [])],
       env: {
         ...this.#options.env,
-        ...(this.#options.failpoints === true ? { GOFAIL_HTTP: failpointAddressOf(place) } : {}),
+        ...(this.#options.failpoints === true ? { GOFAIL_HTTP: failpointAddressOf(addresses) } : {}),
       },
       directory: this.directory,
       joining,
@@ -336,14 +336,14 @@ export class LocalCluster {
   async #change<T>(change: (client: Client) => Promise<T>): Promise<T> {
     const running = this.members.filter(({ state }) => state === 'running');
     if (running.length === 0) throw new Error('no member runs');
-    const endpoints = running.map(({ place }) => clientEndpointOf(place));
+    const endpoints = running.map(({ addresses }) => clientEndpointOf(addresses));
     const { credentials } = this.#options;
     await using client = connect({ endpoints, tls: this.tls, credentials, deadlineMs: CHANGE_WITHIN_MS });
     return await change(client);
   }
 
   #failpoints(member: Member): FailpointClient {
-    return new FailpointClient(failpointAddressOf(member.place));
+    return new FailpointClient(failpointAddressOf(member.addresses));
   }
 
   async #disarm(member: Member): Promise<void> {
@@ -378,7 +378,7 @@ export class LocalCluster {
 /** The cluster's entry for the member; undefined if it has none. */
 async function infoOf(client: Client, member: Member): Promise<MemberInfo | undefined> {
   const { members } = await client.memberList();
-  const url = peerUrlOf(member.place);
+  const url = peerUrlOf(member.addresses);
   return members.find(({ peerUrls }) => peerUrls.includes(url));
 }
 

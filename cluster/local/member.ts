@@ -10,7 +10,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serverSaid } from '../process/index.ts';
-import { flagsOf, type Joining, type MemberPlace } from './layout.ts';
+import { flagsOf, type Joining, type MemberAddresses } from './layout.ts';
 
 export type MemberState = 'running' | 'paused' | 'down';
 
@@ -32,7 +32,7 @@ export interface MemberOptions {
 const STOP_WITHIN_MS = 8_000;
 
 export class Member {
-  readonly place: MemberPlace;
+  readonly addresses: MemberAddresses;
   readonly #options: MemberOptions;
   #child: ChildProcess | undefined;
   #gone: Promise<string> = Promise.resolve('never started');
@@ -40,14 +40,14 @@ export class Member {
   #ending = false;
   #joining: Joining;
 
-  constructor(place: MemberPlace, options: MemberOptions) {
-    this.place = place;
+  constructor(addresses: MemberAddresses, options: MemberOptions) {
+    this.addresses = addresses;
     this.#options = options;
     this.#joining = options.joining;
   }
 
   get name(): string {
-    return this.place.name;
+    return this.addresses.name;
   }
 
   get state(): MemberState {
@@ -78,7 +78,7 @@ export class Member {
     if (this.#state !== 'down') throw new Error(`${this.name} is ${this.#state} already`);
     await mkdir(this.#options.directory, { recursive: true });
     const [program, ...first] = this.#options.command;
-    const flags = [...flagsOf(this.place, this.dataDir, this.#joining), ...this.#options.flags];
+    const flags = [...flagsOf(this.addresses, this.dataDir, this.#joining), ...this.#options.flags];
     const log = openSync(this.logFile, 'a');
     const begun = fstatSync(log).size;
     // In a process group of its own, so that Ctrl-C reaches only the runner, which then stops the members in order.

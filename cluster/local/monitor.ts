@@ -31,7 +31,7 @@ export type Role =
   | 'down';
 
 /** What to do about guarded members. */
-export const WHO_ASKS = 'auth is on: say who asks, with ETCDCTL_USER=name:password';
+export const LOGIN_REQUIRED = 'auth is on: say who asks, with ETCDCTL_USER=name:password';
 
 export interface Gauges {
   readonly watchers: number;
@@ -92,11 +92,11 @@ export class Monitor {
   }
 
   async #lookAt(member: Member): Promise<MemberView> {
-    const endpoint = clientEndpointOf(member.place);
+    const endpoint = clientEndpointOf(member.addresses);
     const view = { name: member.name, endpoint, pid: member.pid };
     if (member.state !== 'running') return { ...view, role: member.state, status: undefined, gauges: undefined };
     const isNew = view.pid !== undefined && !this.#heard.has(view.pid);
-    if (isNew && !(await isListening(member.place.clientPort))) {
+    if (isNew && !(await isListening(member.addresses.clientPort))) {
       return { ...view, role: 'starting', status: undefined, gauges: undefined };
     }
     const [status, gauges] = await Promise.all([this.#status(endpoint), gaugesAt(endpoint, this.#tls)]);

@@ -10,8 +10,8 @@
  */
 
 import type { Socket } from 'node:net';
-import { CAN_TELL_OWNERS, describeLink, Link, LinkProxy, ownerOf, type Route } from '../proxy/index.ts';
-import { type MemberPlace, peerCalledOf } from './layout.ts';
+import { CAN_FIND_SOCKET_OWNERS, describeLink, Link, LinkProxy, ownerOf, type Route } from '../proxy/index.ts';
+import { type MemberAddresses, peerCalledOf } from './layout.ts';
 
 /** The members' current processes by pid. */
 export type MemberPids = () => ReadonlyMap<number, string>;
@@ -26,14 +26,14 @@ export class PeerLinks {
   }
 
   /** Puts a proxy in front of a member. Rejects if its address is taken. */
-  async addMember(place: MemberPlace): Promise<void> {
-    if (!CAN_TELL_OWNERS) return;
+  async addMember(addresses: MemberAddresses): Promise<void> {
+    if (!CAN_FIND_SOCKET_OWNERS) return;
     const proxy = await LinkProxy.listen({
-      listen: peerCalledOf(place),
-      target: place.peerListen,
-      routeOf: (opened) => this.#routeOf(opened, place.name),
+      listen: peerCalledOf(addresses),
+      target: addresses.peerListen,
+      routeOf: (opened) => this.#routeOf(opened, addresses.name),
     });
-    this.#proxies.set(place.name, proxy);
+    this.#proxies.set(addresses.name, proxy);
   }
 
   async removeMember(name: string): Promise<void> {
@@ -44,7 +44,7 @@ export class PeerLinks {
 
   /** The link of one direction. Throws on systems without links. */
   between(from: string, to: string): Link {
-    if (!CAN_TELL_OWNERS)
+    if (!CAN_FIND_SOCKET_OWNERS)
       throw new Error('links between members need Linux, whose /proc tells who opened a connection');
     return this.#link(from, to);
   }

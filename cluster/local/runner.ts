@@ -54,7 +54,7 @@ export async function run(options: RunnerOptions, output: Output, stop: AbortCon
 }
 
 /** Sends a command to the runner of that directory. Resolves to the exit code. */
-export async function ask(options: RunnerOptions, output: Output, errors: Output): Promise<number> {
+export async function sendCommand(options: RunnerOptions, output: Output, errors: Output): Promise<number> {
   try {
     const { ok, text } = await callControl(options.directory, options.command);
     (ok ? output : errors).write(`${text}\n`);

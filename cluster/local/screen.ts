@@ -11,7 +11,7 @@
  */
 
 import { table } from '../report/index.ts';
-import { type ClusterView, WHO_ASKS } from './monitor.ts';
+import { type ClusterView, LOGIN_REQUIRED } from './monitor.ts';
 
 export interface Output {
   write(text: string): unknown;
@@ -45,7 +45,7 @@ export function viewTable(view: ClusterView, faults: readonly string[]): string 
   const leader = view.leader === undefined ? 'no leader' : `leader ${view.leader}`;
   const isGuarded = view.members.some(({ role }) => role === 'guarded');
   const links = faults.length === 0 ? '' : `\n\n${faults.join('\n')}`;
-  return `${isGuarded ? WHO_ASKS : `${leader}, term ${view.term}`}\n\n${table(HEAD, rows)}${links}`;
+  return `${isGuarded ? LOGIN_REQUIRED : `${leader}, term ${view.term}`}\n\n${table(HEAD, rows)}${links}`;
 }
 
 export class Screen {
@@ -53,7 +53,7 @@ export class Screen {
   readonly #hint: string;
   readonly #notes: string[] = [];
   #table: string | undefined;
-  #told = new Map<string, string>();
+  #printed = new Map<string, string>();
 
   constructor(output: Output, hint: string) {
     this.#output = output;
@@ -100,8 +100,8 @@ export class Screen {
     const { columns = COLUMNS_DEFAULT, rows = ROWS_DEFAULT } = this.#output;
     const above = [...shown.split('\n'), ''];
     const below = ['', ...this.#hint.split('\n')];
-    const room = Math.max(0, rows - above.length - below.length);
-    const notes = this.#notes.slice(Math.max(0, this.#notes.length - room));
+    const freeRows = Math.max(0, rows - above.length - below.length);
+    const notes = this.#notes.slice(Math.max(0, this.#notes.length - freeRows));
     return [...above, ...notes, ...below].slice(0, rows).map((line) => line.slice(0, columns));
   }
 
@@ -110,11 +110,11 @@ export class Screen {
     now.set('links', faults.length === 0 ? 'whole' : faults.join(', '));
     now.set('cluster', view.leader === undefined ? 'no leader' : `leader ${view.leader}, term ${view.term}`);
     for (const [name, text] of now) {
-      const isFirst = !this.#told.has(name);
-      if (this.#told.get(name) === text || (isFirst && text === 'whole')) continue;
+      const isFirst = !this.#printed.has(name);
+      if (this.#printed.get(name) === text || (isFirst && text === 'whole')) continue;
       this.#keep(`${name}: ${text}`, new Date());
     }
-    this.#told = now;
+    this.#printed = now;
   }
 }
 

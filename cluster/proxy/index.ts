@@ -2,4 +2,4 @@
 
 export { describeLink, HEALTHY, Link, type LinkState } from './link.ts';
 export { type Address, LinkProxy, type LinkProxyOptions, type Route } from './link-proxy.ts';
-export { CAN_TELL_OWNERS, ownerOf } from './socket-owner.ts';
+export { CAN_FIND_SOCKET_OWNERS, ownerOf } from './socket-owner.ts';

@@ -12,7 +12,7 @@ import { readdir, readFile, readlink } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 
 /** Whether this system has the information. */
-export const CAN_TELL_OWNERS: boolean = process.platform === 'linux';
+export const CAN_FIND_SOCKET_OWNERS: boolean = process.platform === 'linux';
 
 /** The pid, among these, that has the other end; undefined if none has it any more. */
 export async function ownerOf(opened: Socket, pids: Iterable<number>): Promise<number | undefined> {

@@ -13,7 +13,7 @@ import {
   type Previous,
   type Progress,
   type RevisionLog,
-  type Told,
+  type WatcherHistory,
 } from '../checker/index.ts';
 import { PREFIX } from './slots.ts';
 import { nameIn, textOf } from './value.ts';
@@ -43,7 +43,7 @@ const SLOW_BATCH_MS = 40;
 const BUFFER_BYTES_MAX = 256 * 1024;
 const SLOW_BUFFER_BYTES_MAX = 8 * 1024;
 
-export class Follower implements Told {
+export class Follower implements WatcherHistory {
   readonly plan: FollowerPlan;
   readonly from: number;
   readonly revisions: number[] = [];
@@ -73,7 +73,7 @@ export class Follower implements Told {
     return this.plan.prefix;
   }
 
-  get without(): Told['without'] {
+  get without(): WatcherHistory['without'] {
     return this.plan.without;
   }
 

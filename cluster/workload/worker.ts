@@ -31,7 +31,7 @@ export interface Marked {
 /** An operation without its outcome. */
 type Unfinished<T> = T extends Operation ? Omit<T, 'outcome' | 'invokedAt' | 'completedAt' | 'revision'> : never;
 
-interface Answer {
+interface CallResult {
   /** The operation with the content of the response. */
   readonly operation: Unfinished<Operation>;
   readonly revision: number;
@@ -140,7 +140,7 @@ export class Worker {
   }
 
   /** Makes the call, and records it with its response or with what its error tells. */
-  async #do(asked: Unfinished<Operation>, call: (client: Client) => Promise<Answer>): Promise<void> {
+  async #do(invoked: Unfinished<Operation>, call: (client: Client) => Promise<CallResult>): Promise<void> {
     const client = present(this.#options.clients[this.#member], 'the client of a member');
     const invokedAt = performance.now();
     try {
@@ -149,7 +149,7 @@ export class Worker {
       this.#options.record.add({ ...operation, outcome: 'ok', invokedAt, completedAt, revision });
     } catch (error) {
       const outcome = outcomeOf(error);
-      this.#options.record.add({ ...asked, outcome, invokedAt, completedAt: Infinity, revision: 0 });
+      this.#options.record.add({ ...invoked, outcome, invokedAt, completedAt: Infinity, revision: 0 });
       this.#member = (this.#member + 1) % this.#options.clients.length;
     }
   }

@@ -68,7 +68,7 @@ export class AuthRecords<T extends { readonly name: string }> {
   }
 
   put(record: T): void {
-    if (this.get(record.name) === undefined) this.#names.splice(this.#placeOf(record.name), 0, record.name);
+    if (this.get(record.name) === undefined) this.#names.splice(this.#positionOf(record.name), 0, record.name);
     this.#change(record.name, (records) => records.set(record.name, record));
   }
 
@@ -96,7 +96,7 @@ export class AuthRecords<T extends { readonly name: string }> {
   }
 
   delete(name: string): void {
-    if (this.get(name) !== undefined) this.#names.splice(this.#placeOf(name), 1);
+    if (this.get(name) !== undefined) this.#names.splice(this.#positionOf(name), 1);
     this.#change(name, (records) => records.delete(name));
   }
 
@@ -109,7 +109,7 @@ export class AuthRecords<T extends { readonly name: string }> {
     return this.#names.slice();
   }
 
-  #placeOf(name: string): number {
+  #positionOf(name: string): number {
     return lowerBound(this.#names, (other) => (other < name ? -1 : 1));
   }
 

@@ -29,11 +29,11 @@ export class ListWriter {
   #from = 0;
   #at = 0;
   /** Closed pieces and gaps, and how many of them have been taken. */
-  #pieces: Bytes[] = [];
+  #parts: Bytes[] = [];
   #taken = 0;
   #gapsTaken = 0;
   /** The full chunks, each with the number of pieces up to its last one. */
-  #chunks: { readonly chunk: Bytes; readonly pieces: number }[] = [];
+  #chunks: { readonly chunk: Bytes; readonly parts: number }[] = [];
   #chunksTaken = 0;
   #isCounting = false;
 
@@ -61,8 +61,8 @@ export class ListWriter {
 
   /** The next frame goes here. */
   gap(): void {
-    this.#closePiece();
-    this.#pieces.push(GAP);
+    this.#closePart();
+    this.#parts.push(GAP);
   }
 
   /** Nothing more is added: the last chunk is taken with its pieces. */
@@ -77,13 +77,13 @@ export class ListWriter {
     const unused = this.#chunks.slice(this.#taken > 0 ? this.#chunksTaken + 1 : 0);
     returnChunks(unused.map(({ chunk }) => chunk));
     this.#chunks = [];
-    this.#pieces = [];
+    this.#parts = [];
     this.#isCounting = true;
   }
 
   /** Whether there are pieces to take. */
-  get hasPieces(): boolean {
-    return this.#taken < this.#pieces.length;
+  get hasParts(): boolean {
+    return this.#taken < this.#parts.length;
   }
 
   /**
@@ -91,32 +91,31 @@ export class ListWriter {
    * message. The receiver returns the chunks to the pool.
    */
   take(frames: readonly Bytes[], bytesMax: number = Number.POSITIVE_INFINITY): Fragments {
-    const pieces: Bytes[] = [];
-    for (let bytes = 0; bytes < bytesMax && this.hasPieces; ) {
-      const written = this.#pieces[this.#taken] as Bytes;
-      this.#pieces[this.#taken++] = EMPTY_BYTES;
-      const piece = written === GAP ? present(frames[this.#gapsTaken++], 'a frame for each gap') : written;
-      if (piece.length > 0) pieces.push(piece);
-      bytes += piece.length;
+    const parts: Bytes[] = [];
+    for (let bytes = 0; bytes < bytesMax && this.hasParts; ) {
+      const written = this.#parts[this.#taken] as Bytes;
+      this.#parts[this.#taken++] = EMPTY_BYTES;
+      const part = written === GAP ? present(frames[this.#gapsTaken++], 'a frame for each gap') : written;
+      if (part.length > 0) parts.push(part);
+      bytes += part.length;
     }
     const chunks: Bytes[] = [];
-    for (let next = this.#chunks[this.#chunksTaken]; next !== undefined && next.pieces <= this.#taken; ) {
+    for (let next = this.#chunks[this.#chunksTaken]; next !== undefined && next.parts <= this.#taken; ) {
       chunks.push(next.chunk);
       this.#chunks[this.#chunksTaken] = TAKEN;
       next = this.#chunks[++this.#chunksTaken];
     }
-    return chunks.length === 0 ? pieces : Object.assign(pieces, { chunks });
+    return chunks.length === 0 ? parts : Object.assign(parts, { chunks });
   }
 
-  #closePiece(): void {
-    if (this.#at > this.#from) this.#pieces.push(this.#buffer.subarray(this.#from, this.#at));
+  #closePart(): void {
+    if (this.#at > this.#from) this.#parts.push(this.#buffer.subarray(this.#from, this.#at));
     this.#from = this.#at;
   }
 
   #closeBuffer(): void {
-    this.#closePiece();
-    if (this.#buffer.length === CHUNK_BYTES_MAX)
-      this.#chunks.push({ chunk: this.#buffer, pieces: this.#pieces.length });
+    this.#closePart();
+    if (this.#buffer.length === CHUNK_BYTES_MAX) this.#chunks.push({ chunk: this.#buffer, parts: this.#parts.length });
     this.#buffer = EMPTY_BYTES;
     this.#from = 0;
     this.#at = 0;
@@ -129,4 +128,4 @@ export class ListWriter {
   }
 }
 
-const TAKEN = { chunk: EMPTY_BYTES, pieces: 0 };
+const TAKEN = { chunk: EMPTY_BYTES, parts: 0 };

@@ -3,7 +3,7 @@
 import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
 import type { Message } from '../raft/index.ts';
 import { ProtoReader } from './proto-reader.ts';
-import { joined, PIECE_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
+import { joined, PART_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
 import { decodeRaftMessage, encodeRaftMessage } from './raft-message.ts';
 
 /** The cluster, the sender and the receiver. Every stream begins with it. */
@@ -89,7 +89,7 @@ const FRAME_BYTES_EXPECTED = 32;
 export function encodePeerFrame(frame: EncodedMessages): Bytes {
   const { messages } = frame;
   // Most frames have one small message. Then they fit into one chunk, and need not be joined.
-  const writer = new ProtoWriter(FRAME_BYTES_EXPECTED + Math.min(messages[0]?.length ?? 0, PIECE_BYTES_MIN));
+  const writer = new ProtoWriter(FRAME_BYTES_EXPECTED + Math.min(messages[0]?.length ?? 0, PART_BYTES_MIN));
   writer.boolField(4, frame.quiet === true);
   for (let at = messages.length - 1; at >= 0; at--) writer.bytesField(3, messages[at] as Bytes);
   writer.numberField(2, frame.number);

@@ -53,7 +53,7 @@ export async function collected(message: EncodedMessage): Promise<EncodedMessage
 }
 
 /** Bytes of this length or more are sent without copying. Copying less costs less than another fragment. */
-export const PIECE_BYTES_MIN = 4096;
+export const PART_BYTES_MIN = 4096;
 
 const CHUNK_BYTES_MIN = 128;
 
@@ -65,7 +65,7 @@ export class ProtoWriter {
   #at: number;
   /** Finished fragments. The message's last fragment comes first. */
   readonly #fragments: Bytes[] = [];
-  #piecesBytes = 0;
+  #partsBytes = 0;
   /** Chunks taken from the pool; undefined if it must not use the pool. */
   readonly #pooled: Bytes[] | undefined;
 
@@ -81,7 +81,7 @@ export class ProtoWriter {
 
   /** Bytes written so far. Take the difference to get the length of a part. */
   get length(): number {
-    return this.#piecesBytes + this.#chunk.length - this.#at;
+    return this.#partsBytes + this.#chunk.length - this.#at;
   }
 
   /**
@@ -95,10 +95,10 @@ export class ProtoWriter {
 
   /** Writes encoded fields as they are. */
   raw(bytes: Bytes): void {
-    if (bytes.length >= PIECE_BYTES_MIN) {
+    if (bytes.length >= PART_BYTES_MIN) {
       this.#closeChunk(CHUNK_BYTES_MIN);
       this.#fragments.push(bytes);
-      this.#piecesBytes += bytes.length;
+      this.#partsBytes += bytes.length;
     } else {
       this.#reserve(bytes.length);
       this.#at -= bytes.length;
@@ -227,7 +227,7 @@ export class ProtoWriter {
     const written = this.#chunk.length - this.#at;
     if (written > 0) {
       this.#fragments.push(this.#chunk.subarray(this.#at));
-      this.#piecesBytes += written;
+      this.#partsBytes += written;
     }
     // The unused front part of the chunk is used for the next fragment.
     if (this.#at >= nextBytes) {

@@ -20,7 +20,7 @@ import { decodeConfiguration, encodeConfiguration, raftEntry, storedEntry } from
 import { entryMemory } from './entry-memory.ts';
 import { formsOf, nameOf } from './member-name.ts';
 import { ProtocolError, ProtoReader } from './proto-reader.ts';
-import { joined, PIECE_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
+import { joined, PART_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
 import { ENTRY_TYPES } from './raft-entry.ts';
 
 /** In order of their numbers, from 1. */
@@ -106,7 +106,7 @@ function bytesExpected(message: Message): number {
   let bytes = HEAD_BYTES_EXPECTED;
   if (message.kind !== 'appendEntries') return bytes;
   for (const { data } of message.entries) {
-    bytes += ENTRY_BYTES_EXPECTED + (data.length < PIECE_BYTES_MIN ? data.length : 0);
+    bytes += ENTRY_BYTES_EXPECTED + (data.length < PART_BYTES_MIN ? data.length : 0);
   }
   return bytes;
 }
@@ -167,7 +167,7 @@ function writeBody(writer: ProtoWriter, message: Message): void {
       writer.numberField(FIELD.requestId, message.requestId);
       return;
     case 'proposeResponse':
-      writeVerdict(writer, message.answer);
+      writeVerdict(writer, message.verdict);
       writer.numberField(FIELD.requestId, message.requestId);
       return;
     case 'readIndex':
@@ -223,7 +223,7 @@ function bodyOf(fields: Fields): MessageBody {
     case 'propose':
       return { kind, requestId, proposals };
     case 'proposeResponse':
-      return { kind, requestId, answer: verdictOf(fields) };
+      return { kind, requestId, verdict: verdictOf(fields) };
     case 'readIndex':
       return { kind, requestId };
     case 'readIndexResponse':

@@ -23,7 +23,7 @@ export interface ClusterDiscovery {
 export interface DiscoveryTls {
   /** Whether the registry's certificate is checked. */
   readonly verifies: boolean;
-  readonly authorities: FlagFile | undefined;
+  readonly trustedCas: FlagFile | undefined;
   readonly cert: FlagFile | undefined;
   readonly key: FlagFile | undefined;
 }
@@ -73,7 +73,7 @@ function tls(settings: Settings): DiscoveryTls | undefined {
     const path = settings.text(flag);
     return path === '' ? undefined : { flag, path };
   };
-  const files = { authorities: file('discovery-cacert'), cert: file('discovery-cert'), key: file('discovery-key') };
+  const files = { trustedCas: file('discovery-cacert'), cert: file('discovery-cert'), key: file('discovery-key') };
   const verifies = !settings.boolean('discovery-insecure-skip-tls-verify');
   const isWanted =
     !settings.boolean('discovery-insecure-transport') ||

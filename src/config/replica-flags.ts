@@ -108,7 +108,7 @@ export function readReplicaFlags(
     files: {
       cert: file('upstream-cert-file'),
       key: file('upstream-key-file'),
-      authorities: file('upstream-trusted-ca-file'),
+      trustedCas: file('upstream-trusted-ca-file'),
     },
     rest: sharedFlags(argv, environment),
   };

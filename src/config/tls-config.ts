@@ -58,7 +58,7 @@ function portTls(settings: Settings, side: 'client' | 'peer'): PortTlsConfig {
   };
   const cert = file(`${prefix}cert-file`);
   const key = file(`${prefix}key-file`);
-  const shared = { authorities: file(`${prefix}trusted-ca-file`), revoked: file(`${side}-crl-file`) };
+  const shared = { trustedCas: file(`${prefix}trusted-ca-file`), revoked: file(`${side}-crl-file`) };
   const callCert = file(`${prefix}client-cert-file`);
   const callKey = file(`${prefix}client-key-file`);
   const hasOwn = callCert !== undefined || callKey !== undefined;

@@ -30,7 +30,7 @@ export class BlockWriter {
 
   /** Writes a varint, up to 2^53. */
   number(value: number): void {
-    this.#makeRoom(8);
+    this.#ensureCapacity(8);
     let rest = value;
     for (; rest >= 0x8000_0000; rest = Math.floor(rest / 0x80)) this.#bytes[this.#at++] = (rest % 0x80) | 0x80;
     for (; rest >= 0x80; rest >>>= 7) this.#bytes[this.#at++] = (rest & 0x7f) | 0x80;
@@ -40,12 +40,12 @@ export class BlockWriter {
   /** Writes the bytes, or those between `from` and `to`. */
   text(bytes: Bytes, from = 0, to: number = bytes.length): void {
     this.number(to - from);
-    this.#makeRoom(to - from);
+    this.#ensureCapacity(to - from);
     copyBytes(bytes, from, to, this.#bytes, this.#at);
     this.#at += to - from;
   }
 
-  #makeRoom(bytes: number): void {
+  #ensureCapacity(bytes: number): void {
     if (this.#at + bytes <= this.#bytes.length) return;
     const larger = new Uint8Array(2 * (this.#at + bytes));
     larger.set(this.#bytes);

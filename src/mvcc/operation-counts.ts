@@ -35,7 +35,7 @@ export class OperationCounts {
 
   /** The operations of revision `main`; 1 if it is not listed. */
   get(main: number): number {
-    const at = this.#placeOf(main);
+    const at = this.#positionOf(main);
     if (at === this.#end || this.#mainAt(at) !== main) return 1;
     return this.#chunkAt(at).counts[at % CHUNK_LENGTH] as number;
   }
@@ -45,7 +45,7 @@ export class OperationCounts {
    * continue from, or undefined at the end.
    */
   visit(from: number, visitor: (main: number, count: number) => boolean): number | undefined {
-    for (let at = this.#placeOf(from); at < this.#end; at++) {
+    for (let at = this.#positionOf(from); at < this.#end; at++) {
       const main = this.#mainAt(at);
       if (!visitor(main, this.#chunkAt(at).counts[at % CHUNK_LENGTH] as number)) return main;
     }
@@ -83,7 +83,7 @@ export class OperationCounts {
   }
 
   /** The index of the first revision that is not before `main`. */
-  #placeOf(main: number): number {
+  #positionOf(main: number): number {
     let low = this.#begin;
     let high = this.#end;
     while (low < high) {

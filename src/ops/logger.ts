@@ -158,8 +158,8 @@ function callerOf(method: (...given: never[]) => void): string {
   Error.stackTraceLimit = 1;
   Error.captureStackTrace(holder, method);
   Error.stackTraceLimit = limit;
-  const place = /([^/\\\s(]+[/\\][^/\\\s]+:\d+):\d+\)?$/.exec(holder.stack ?? '');
-  return sourceOf(place?.[1] ?? 'unknown');
+  const location = /([^/\\\s(]+[/\\][^/\\\s]+:\d+):\d+\)?$/.exec(holder.stack ?? '');
+  return sourceOf(location?.[1] ?? 'unknown');
 }
 
 /** In Go's layout 2006-01-02T15:04:05.999999Z0700: local time, without trailing zeros in the fraction, Z for UTC. */

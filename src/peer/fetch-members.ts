@@ -46,7 +46,7 @@ export async function fetchMembersFromAny(
 
 async function requestMembers(channel: ClientConnection, rejoin?: RejoinRequest): Promise<Bytes> {
   try {
-    return await channel.ask(MEMBERS_METHOD, encodeMembersRequest(rejoin), MEMBERS_MS_MAX);
+    return await channel.unary(MEMBERS_METHOD, encodeMembersRequest(rejoin), MEMBERS_MS_MAX);
   } finally {
     channel.close();
   }

@@ -27,7 +27,7 @@ export class RequestChannel {
     const channel = (this.#channel ??= this.#openChannel(url));
     this.#open++;
     try {
-      return await channel.ask(REQUEST_METHOD, body, RESPONSE_MS_MAX);
+      return await channel.unary(REQUEST_METHOD, body, RESPONSE_MS_MAX);
     } catch (error) {
       if (channel === this.#channel) this.close();
       throw error;

@@ -20,7 +20,7 @@ export interface FrameCost {
   readonly bulk: number;
 }
 
-interface AskingFrame {
+interface UnackedFrame {
   readonly number: number;
   readonly sentAt: number;
   /** Includes the quiet frames before it. */
@@ -29,7 +29,7 @@ interface AskingFrame {
 
 export class UnackedFrames {
   /** Oldest first. */
-  #access: AskingFrame[] = [];
+  #access: UnackedFrame[] = [];
   #ackRequestedAt = 0;
   /** The cost of the quiet frames after the last one that asked. */
   #urgent = 0;

@@ -116,7 +116,7 @@ export type LeaderVerdict =
 export interface ProposeResponse {
   readonly kind: 'proposeResponse';
   readonly requestId: RequestId;
-  readonly answer: LeaderVerdict;
+  readonly verdict: LeaderVerdict;
 }
 
 /** Asks the leader for a read index (6.4). */

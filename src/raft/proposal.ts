@@ -43,13 +43,13 @@ export function onPropose(state: RaftState, message: MessageOf<'propose'>): void
   const { standing, term } = state;
   const isMeant = standing.role === 'leader' && message.term === term;
   if (isMeant) hurry(standing, message.from);
-  const answer = isMeant ? proposeAsLeader(state, standing, message.proposals) : rejected('noLeader');
-  state.send(message.from, { kind: 'proposeResponse', requestId: message.requestId, answer });
+  const verdict = isMeant ? proposeAsLeader(state, standing, message.proposals) : rejected('noLeader');
+  state.send(message.from, { kind: 'proposeResponse', requestId: message.requestId, verdict });
 }
 
 export function onProposeResponse(state: RaftState, message: MessageOf<'proposeResponse'>): void {
-  const { requestId, answer } = message;
-  if (state.forwardedProposals.delete(requestId)) state.proposals.push({ requestId, answer });
+  const { requestId, verdict } = message;
+  if (state.forwardedProposals.delete(requestId)) state.proposals.push({ requestId, verdict });
 }
 
 function proposeAsLeader(state: RaftState, leadership: Leadership, proposals: readonly Proposal[]): LeaderVerdict {

@@ -282,8 +282,8 @@ export class Raft {
    * Makes the messages that are sent once for a whole event-loop iteration, such as the appends for everything proposed
    * in it. Returns whether there is anything to do: ready() then has it.
    */
-  gather(): boolean {
-    this.#gather();
+  flush(): boolean {
+    this.#flush();
     const state = this.#state;
     return (
       state.outbox.hasFree ||
@@ -297,7 +297,7 @@ export class Raft {
 
   /** Returns everything that has to be done, once. ready.ts says how. */
   ready(): Ready {
-    this.#gather();
+    this.#flush();
     const state = this.#state;
     const write = this.#takeWrite();
     const softState = this.#softStateNow();
@@ -482,7 +482,7 @@ export class Raft {
    * The work that is done once for a whole event-loop iteration: appends, read rounds, the end of a transfer, and the
    * writes that held messages wait for.
    */
-  #gather(): void {
+  #flush(): void {
     const state = this.#state;
     if (state.standing.role === 'leader') {
       replicate(state, state.standing);

@@ -2,7 +2,7 @@
  * What the owner has to do for the core, and in which order. The owner's loop:
  *
  *     on a message, a tick, a proposal:   raft.step(..) / raft.tick() / raft.propose(..)
- *     then, while raft.gather():          ready = raft.ready()
+ *     then, while raft.flush():           ready = raft.ready()
  *                                         if ready.write: begin writing it, and install its snapshot if it has one;
  *                                                         when it is synced, raft.persisted(write.number)
  *                                         send ready.messages
@@ -82,7 +82,7 @@ export interface ReadOutcome {
  */
 export interface ForwardOutcome {
   readonly requestId: RequestId;
-  readonly answer: LeaderVerdict | { readonly kind: 'unknown' };
+  readonly verdict: LeaderVerdict | { readonly kind: 'unknown' };
 }
 
 export interface Ready {

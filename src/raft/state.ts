@@ -243,7 +243,7 @@ export class RaftState {
     for (const [requestId, at] of this.forwardedProposals) {
       if (at > until) break;
       this.forwardedProposals.delete(requestId);
-      this.proposals.push({ requestId, answer: { kind: 'unknown' } });
+      this.proposals.push({ requestId, verdict: { kind: 'unknown' } });
     }
   }
 }

@@ -8,16 +8,16 @@ import { type Clock, EMPTY_BYTES, type KeyRange, RequestError, Status } from '..
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import { reportOf } from '../node/index.ts';
 import {
-  childrenAsked,
   distinct,
   type FoundKey,
   firstKeysIn,
   followersOf,
   type JsonHandler,
-  leasesAsked,
+  leasePageOf,
   methodFor,
   prefixOf,
   rangeOfPrefix,
+  requestedChildren,
   uint64Of,
   watchersOf,
 } from '../rpc/index.ts';
@@ -63,7 +63,7 @@ export function replicaConsoleCalls(options: ReplicaConsoleOptions): ReadonlyMap
         const range = rangeOfPrefix(prefixOf(fields));
         if (!replica.keys.holds(range)) return await childrenUpstream(options, fields, call);
         await authorizer.checkRead([range], call);
-        return await childrenAsked(firstKeysIn(replica.member), fields, clock);
+        return await requestedChildren(firstKeysIn(replica.member), fields, clock);
       },
     ],
   ]);
@@ -144,7 +144,7 @@ async function leasesAsSeen(
 ): Promise<unknown> {
   const seen = await callWatchraft(upstream, 'leases', fields, call);
   if (seen !== undefined) return seen;
-  return await leasesOfEtcd((name, request) => callUpstream(upstream, name, request, call), leasesAsked(fields), clock);
+  return await leasesOfEtcd((name, request) => callUpstream(upstream, name, request, call), leasePageOf(fields), clock);
 }
 
 /** For keys that are not copied. */
@@ -158,7 +158,7 @@ async function childrenUpstream(
     const { kvs } = decodeRangeResponse(await callUpstream(upstream, RANGE_METHOD, request, call));
     return kvs.map(({ key, modRevision, version }) => ({ key, modRevision, version }));
   };
-  return (await callWatchraft(upstream, 'children', fields, call)) ?? (await childrenAsked(firstOf, fields, clock));
+  return (await callWatchraft(upstream, 'children', fields, call)) ?? (await requestedChildren(firstOf, fields, clock));
 }
 
 /** Undefined if the upstream does not have the call, because it is etcd. */

@@ -60,11 +60,11 @@ const CHANGES: readonly (readonly [string, Proposal['kind']])[] = [
   ['RoleRevokePermission', 'authRoleRevokePermission'],
 ];
 
-type Answer = (request: Bytes, call: CallContext) => Promise<Message>;
+type Handler = (request: Bytes, call: CallContext) => Promise<Message>;
 
 export function authMethods(options: AuthOptions): readonly (readonly [string, Method])[] {
   const service = new AuthService(options);
-  const unary = (name: string, handler: Answer): readonly [string, Method] => [
+  const unary = (name: string, handler: Handler): readonly [string, Method] => [
     `/etcdserverpb.Auth/${name}`,
     { kind: 'unary', handler },
   ];
@@ -101,28 +101,28 @@ class AuthService {
   }
 
   async addUser(request: Bytes, call: CallContext): Promise<Message> {
-    const asked = decodeMessage(pb.AuthUserAddRequest, request);
+    const decoded = decodeMessage(pb.AuthUserAddRequest, request);
     const by = this.#options.callers.of(call);
     // Checked before hashing, so that a user without the right to add users cannot keep the hashing thread busy. The
     // machine checks again.
     this.#member.auth.checkAdmin(by);
-    if (!asked.name) throw new RequestError('userEmpty');
-    checkLength(asked.name);
-    const noPassword = asked.options?.no_password === true;
+    if (!decoded.name) throw new RequestError('userEmpty');
+    checkLength(decoded.name);
+    const noPassword = decoded.options?.no_password === true;
     const passwordHash = noPassword
       ? ''
-      : (givenHash(asked) ?? (await this.#options.passwords.hash(asked.password ?? '')));
-    const logged = encodeUserAdd({ name: asked.name, passwordHash, noPassword });
+      : (givenHash(decoded) ?? (await this.#options.passwords.hash(decoded.password ?? '')));
+    const logged = encodeUserAdd({ name: decoded.name, passwordHash, noPassword });
     return await this.#change({ kind: 'authUserAdd', request: logged, by, caller: call });
   }
 
   async changePassword(request: Bytes, call: CallContext): Promise<Message> {
-    const asked = decodeMessage(pb.AuthUserChangePasswordRequest, request);
-    const { name, password } = asked;
+    const decoded = decodeMessage(pb.AuthUserChangePasswordRequest, request);
+    const { name, password } = decoded;
     const by = this.#options.callers.of(call);
     this.#member.auth.checkAdmin(by);
     // With neither a password nor a hash, the user can sign in by certificate only.
-    const passwordHash = !password ? (givenHash(asked) ?? '') : await this.#options.passwords.hash(password);
+    const passwordHash = !password ? (givenHash(decoded) ?? '') : await this.#options.passwords.hash(password);
     return await this.#change({
       kind: 'authUserChangePassword',
       request: encodeUserChangePassword(name ?? '', passwordHash),
@@ -132,8 +132,8 @@ class AuthService {
   }
 
   async authenticate(request: Bytes): Promise<Message> {
-    const asked = decodeMessage(pb.AuthenticateRequest, request);
-    const [name, password] = [asked.name ?? '', asked.password ?? ''];
+    const decoded = decodeMessage(pb.AuthenticateRequest, request);
+    const [name, password] = [decoded.name ?? '', decoded.password ?? ''];
     const { jwt, passwords } = this.#options;
     await this.#member.readIndex();
     for (let attempt = 1; ; attempt++) {

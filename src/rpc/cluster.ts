@@ -23,9 +23,9 @@ export function clusterMethods(
     unary('MemberUpdate', memberUpdate),
     unary('MemberPromote', async (_, request) => {
       try {
-        const answered = await memberPromote(member, request);
+        const response = await memberPromote(member, request);
         promoted(undefined);
-        return answered;
+        return response;
       } catch (error) {
         promoted(error instanceof RequestError ? error.message : 'internal error');
         throw error;

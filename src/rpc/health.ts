@@ -58,10 +58,10 @@ export function healthMethods(
 function check(state: ServingState, request: Bytes): Message {
   const { service } = decodeMessage(HealthCheckRequest, request);
   if (service !== '') throw new RequestError('unknownService');
-  return answer(state);
+  return encodeStatus(state);
 }
 
-function answer(state: ServingState): Bytes {
+function encodeStatus(state: ServingState): Bytes {
   return encodeMessage(HealthCheckResponse, {
     status: state.isServing ? ServingStatus.SERVING : ServingStatus.NOT_SERVING,
   });
@@ -77,15 +77,15 @@ function watch(state: ServingState, request: Bytes, stream: SendStream, call: Ca
   // A client that reads slowly may miss past states, never the current one.
   let isWritable = true;
   let isBehind = false;
-  const tell = (): void => {
+  const sendStatus = (): void => {
     isBehind = !isWritable;
-    if (isWritable) isWritable = stream.write(answer(state));
+    if (isWritable) isWritable = stream.write(encodeStatus(state));
   };
   stream.onWritable(() => {
     isWritable = true;
-    if (isBehind) tell();
+    if (isBehind) sendStatus();
   });
-  const stop = state.onChange(tell);
+  const stop = state.onChange(sendStatus);
   call.onCancelled(stop);
-  tell();
+  sendStatus();
 }

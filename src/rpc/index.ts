@@ -13,8 +13,8 @@ export { type ConsoleCallsOptions, consoleCalls } from './http/console/calls.ts'
 export { type FoundKey, firstKeysIn, rangeOfPrefix } from './http/console/children.ts';
 export { distinct, followersOf } from './http/console/cluster.ts';
 export type { JsonHandler } from './http/console/json-call.ts';
-export { childrenAsked, prefixOf } from './http/console/key-request.ts';
-export { LEASE_KEYS_MAX, type LeasesAsked, leasesAsked } from './http/console/leases.ts';
+export { prefixOf, requestedChildren } from './http/console/key-request.ts';
+export { LEASE_KEYS_MAX, type LeasePage, leasePageOf } from './http/console/leases.ts';
 export * from './http/console/member-calls.ts';
 export { consoleSite } from './http/console/site.ts';
 export { firstKeyOf } from './http/first-key.ts';

@@ -51,7 +51,7 @@ export class KeepAliveStream {
   }
 
   serve(): void {
-    this.#stream.onMessage((message) => this.#asked(message));
+    this.#stream.onMessage((message) => this.#onRequest(message));
     this.#stream.onHalfClose(() => {
       this.#isHalfClosed = true;
       if (!this.#isServing) this.#end();
@@ -63,7 +63,7 @@ export class KeepAliveStream {
     });
   }
 
-  #asked(message: Bytes): void {
+  #onRequest(message: Bytes): void {
     try {
       this.#waiting.push(decodeLeaseKeepAlive(message));
     } catch (error) {
@@ -95,13 +95,13 @@ export class KeepAliveStream {
   async #round(): Promise<void> {
     // Requests that arrive in this event-loop iteration join the round.
     await nextTick(this.#clock);
-    const asked = this.#waiting.splice(0, ROUND_LEASES_MAX);
+    const requested = this.#waiting.splice(0, ROUND_LEASES_MAX);
     if (this.#isPaused && this.#waiting.length < WAITING_MAX / 2) {
       this.#isPaused = false;
       this.#stream.resume();
     }
-    const rejected = this.#firstRefused(asked);
-    const ids = rejected === undefined ? asked : asked.slice(0, rejected);
+    const rejected = this.#firstRejected(requested);
+    const ids = rejected === undefined ? requested : requested.slice(0, rejected);
     const ttls = ids.length === 0 ? [] : await this.#member.leases.renew(ids);
     const header = headerOf(this.#member);
     const slices = new Slices(this.#clock);
@@ -118,7 +118,7 @@ export class KeepAliveStream {
    * The index of the first lease that the client may not renew, because it may not write one of its keys. Throws
    * RequestError invalidAuthToken, userEmpty.
    */
-  #firstRefused(ids: readonly bigint[]): number | undefined {
+  #firstRejected(ids: readonly bigint[]): number | undefined {
     const { auth, leases } = this.#member;
     if (!auth.enabled) return undefined;
     // A keepalive is a use of a simple token, as in etcd. Looking the token up renews it.

@@ -133,7 +133,7 @@ async function serve({ config, clock, logger, tls, metrics, upstream, replica, e
     observer: metrics.callObserver,
     onError: (method: string, error: unknown) => logger.error('answering a call failed', { method, error }),
   };
-  const site = siteOf({ config: server, clock, logger, callers, answers: handlers });
+  const site = siteOf({ config: server, clock, logger, callers, jsonHandlers: handlers });
   metrics.watch(metricsSource(replica));
   metrics.metrics.watchLoop();
   try {

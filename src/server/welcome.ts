@@ -5,7 +5,7 @@
 
 import type { MemberUrl, ServerConfig } from '../config/index.ts';
 
-type Places = Pick<ServerConfig, 'console' | 'dataDirectory' | 'listenClientHttpUrls' | 'listenClientUrls'>;
+type WelcomeConfig = Pick<ServerConfig, 'console' | 'dataDirectory' | 'listenClientHttpUrls' | 'listenClientUrls'>;
 
 /** Where etcdctl looks by itself. */
 const DEFAULT_PORT = 2379;
@@ -13,7 +13,7 @@ const LOCAL = new Set(['localhost', '127.0.0.1']);
 /** Servers listen there on all addresses. */
 const ALL = new Set(['', '0.0.0.0', '::']);
 
-export function welcome({ console, dataDirectory, listenClientHttpUrls, listenClientUrls }: Places): string {
+export function welcome({ console, dataDirectory, listenClientHttpUrls, listenClientUrls }: WelcomeConfig): string {
   const [web] = [...listenClientHttpUrls, ...listenClientUrls].filter(isTcp).map(reached);
   const client = listenClientUrls.map(reached)[0];
   const isDefault = client?.scheme === 'http' && client.port === DEFAULT_PORT && LOCAL.has(client.host);

@@ -22,7 +22,7 @@ export interface CredentialFiles {
   readonly cert?: FlagFile | undefined;
   readonly key?: FlagFile | undefined;
   /** The CAs that are trusted; by default those that the system trusts. */
-  readonly authorities?: FlagFile | undefined;
+  readonly trustedCas?: FlagFile | undefined;
   /** The revocation lists of these CAs. */
   readonly revoked?: FlagFile | undefined;
 }
@@ -43,10 +43,10 @@ export interface Credential {
 }
 
 /** Throws CredentialError. */
-export function readCredential({ cert, key, authorities }: CredentialFiles): Credential {
+export function readCredential({ cert, key, trustedCas }: CredentialFiles): Credential {
   return {
-    ...(cert === undefined && key === undefined ? {} : readPair(cert, key)),
-    ...(authorities === undefined ? {} : { ca: read(authorities, certificatesIn).map(trustAnchor) }),
+    ...(cert === undefined && key === undefined ? {} : readKeyPair(cert, key)),
+    ...(trustedCas === undefined ? {} : { ca: read(trustedCas, certificatesIn).map(trustAnchor) }),
   };
 }
 
@@ -69,7 +69,7 @@ export function readRevoked({ revoked }: CredentialFiles): readonly RevocationLi
  * read.
  */
 export function stateOf(files: CredentialFiles): string {
-  const all = [files.cert, files.key, files.authorities, files.revoked];
+  const all = [files.cert, files.key, files.trustedCas, files.revoked];
   return all.map((file) => (file === undefined ? '' : fileState(file.path))).join(' ');
 }
 
@@ -83,14 +83,14 @@ function fileState(path: string): string {
   }
 }
 
-function readPair(cert: FlagFile | undefined, key: FlagFile | undefined): { cert: string; key: string } {
+function readKeyPair(cert: FlagFile | undefined, key: FlagFile | undefined): { cert: string; key: string } {
   if (cert === undefined) throw new CredentialError(`--${key?.flag} ${key?.path} is given without its certificate`);
   if (key === undefined) throw new CredentialError(`--${cert.flag} ${cert.path} is given without its key`);
   const chain = read(cert, certificatesIn);
   const privateKey = read(key, privateKeyIn);
-  const place = chain.findIndex((certificate) => certificate.checkPrivateKey(privateKey));
-  if (place !== 0) {
-    const hint = place > 0 ? `, but of number ${place + 1} in it, which must come first` : '';
+  const keyPosition = chain.findIndex((certificate) => certificate.checkPrivateKey(privateKey));
+  if (keyPosition !== 0) {
+    const hint = keyPosition > 0 ? `, but of number ${keyPosition + 1} in it, which must come first` : '';
     throw new CredentialError(`--${key.flag} ${key.path} is not the key of --${cert.flag} ${cert.path}${hint}`);
   }
   return { cert: chain.join(''), key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() };

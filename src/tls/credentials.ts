@@ -76,7 +76,7 @@ export class Credentials {
     this.#lookedAt = options.clock.now();
     this.#state = stateOf(options.files);
     this.#current = this.#load();
-    this.#tell('loaded TLS credentials');
+    this.#logLoaded('loaded TLS credentials');
     this.#remind();
   }
 
@@ -100,7 +100,7 @@ export class Credentials {
     this.#state = state;
     try {
       this.#current = this.#load();
-      this.#tell('reloaded TLS credentials');
+      this.#logLoaded('reloaded TLS credentials');
     } catch (error) {
       this.#isUnread = error instanceof UnreadFileError;
       if (isSame && this.#isUnread) return;
@@ -144,7 +144,7 @@ export class Credentials {
     }
   }
 
-  #tell(message: string): void {
+  #logLoaded(message: string): void {
     const { clock, files, logger, purpose } = this.#options;
     const { cert } = this.#current.options;
     if (typeof cert !== 'string') return;

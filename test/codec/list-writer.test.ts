@@ -27,7 +27,7 @@ test('the parts make the message, although their chunks are reused at once', () 
       }
       out.end();
       const sent: Buffer[] = [];
-      while (out.hasPieces) {
+      while (out.hasParts) {
         const part = out.take(frames, partBytes);
         sent.push(Buffer.concat(part));
         returnChunks(part.chunks ?? []);

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { joined, lengthOf, PIECE_BYTES_MIN, ProtocolError, ProtoReader, ProtoWriter } from '../../src/codec/index.ts';
+import { joined, lengthOf, PART_BYTES_MIN, ProtocolError, ProtoReader, ProtoWriter } from '../../src/codec/index.ts';
 
 type Field =
   | { readonly kind: 'number'; readonly field: number; readonly value: number }
@@ -9,7 +9,7 @@ type Field =
   | { readonly kind: 'message'; readonly field: number; readonly fields: readonly Field[] };
 
 const fieldNumber = fc.integer({ min: 1, max: 0x1fff_ffff });
-const size = fc.oneof(fc.nat(40), fc.integer({ min: PIECE_BYTES_MIN - 2, max: PIECE_BYTES_MIN + 2 }));
+const size = fc.oneof(fc.nat(40), fc.integer({ min: PART_BYTES_MIN - 2, max: PART_BYTES_MIN + 2 }));
 
 const { field: anyField } = fc.letrec<{ field: Field }>((tie) => ({
   field: fc.oneof(
@@ -96,7 +96,7 @@ test('unread fields are skipped', () => {
 });
 
 test('large bytes are not copied', () => {
-  const large = new Uint8Array(PIECE_BYTES_MIN).fill(7);
+  const large = new Uint8Array(PART_BYTES_MIN).fill(7);
   const writer = new ProtoWriter();
   writer.bytesField(2, large);
   writer.numberField(1, 5);

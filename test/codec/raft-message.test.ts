@@ -84,7 +84,7 @@ const body: fc.Arbitrary<MessageBody> = fc.oneof(
   fc.record({
     kind: fc.constant('proposeResponse' as const),
     requestId: number,
-    answer: fc.oneof(
+    verdict: fc.oneof(
       fc.record({ kind: fc.constant('appended' as const), index: number, term: number }),
       fc.record({
         kind: fc.constant('refused' as const),

@@ -4,7 +4,7 @@
  */
 
 import { runProgram } from '../support/run-program.ts';
-import { PATIENTLY } from '../support/tools.ts';
+import { LONG_COMMAND_TIMEOUT } from '../support/tools.ts';
 import type { Command } from './etcdctl-chapters.ts';
 
 /** Texts that differ between any two servers. */
@@ -61,7 +61,7 @@ export class Etcdctl {
   async run(command: Command): Promise<object> {
     const { lines } = command;
     const line = command.line.replaceAll('LEASE', this.#lease);
-    const result = await runProgram('etcdctl', [PATIENTLY, ...line.split(' ')], {
+    const result = await runProgram('etcdctl', [LONG_COMMAND_TIMEOUT, ...line.split(' ')], {
       env: { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: this.#nextEndpoint(), ...this.#env },
       ...(command.stdin === undefined ? {} : { stdin: command.stdin }),
       ...(lines === undefined ? {} : { until: (stdout: string) => stdout.split('\n').length > lines }),

@@ -93,7 +93,7 @@ test('users and permissions are the same on all members, and no secret is in a l
   const flags = [CHEAP_HASHES, '--log-level=debug', '--snapshot-count=50', '--snapshot-catchup-entries=5'];
   await using cluster = await startCluster({ credentials: ROOT, flags });
   const [leader, one, two] = await rolesIn(cluster);
-  const [atLeader, atOne, atTwo] = [leader, one, two].map(({ place }) => clientEndpointOf(place)) as [
+  const [atLeader, atOne, atTwo] = [leader, one, two].map(({ addresses }) => clientEndpointOf(addresses)) as [
     string,
     string,
     string,

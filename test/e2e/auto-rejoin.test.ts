@@ -16,7 +16,7 @@ const clientOf = (
   more: { credentials?: typeof ROOT } = {},
 ): Client =>
   connect({
-    endpoints: members.map(({ place }) => clientEndpointOf(place)),
+    endpoints: members.map(({ addresses }) => clientEndpointOf(addresses)),
     tls: cluster.tls,
     deadlineMs: 60_000,
     ...more,
@@ -24,8 +24,8 @@ const clientOf = (
 
 const logOf = (member: Member): Promise<string> => readFile(member.logFile, 'utf8');
 
-const metricsOf = async ({ place }: Member): Promise<string> =>
-  await (await fetch(`http://${clientEndpointOf(place)}/metrics`)).text();
+const metricsOf = async ({ addresses }: Member): Promise<string> =>
+  await (await fetch(`http://${clientEndpointOf(addresses)}/metrics`)).text();
 
 /** The id of the voter with this name. */
 async function voterId(client: Client, { name }: Pick<Member, 'name'>): Promise<bigint | undefined> {

@@ -38,7 +38,7 @@ beforeAll(async () => {
   followers = others;
   ({ leader, term } = await cluster.untilReady());
   // To the leader, which is not killed.
-  client = connect({ endpoints: [clientEndpointOf(leads.place)], deadlineMs: WITHIN_MS });
+  client = connect({ endpoints: [clientEndpointOf(leads.addresses)], deadlineMs: WITHIN_MS });
   for (let i = 0; i < KEYS; i++) await client.put(`key-${i}`, `value-${i}`);
 });
 
@@ -134,7 +134,7 @@ test('a member whose store is corrupt or missing takes the state of another one'
 
 test('other protocols on the peer port are rejected', async () => {
   const follower = followerNumber(0);
-  const { host, port } = follower.place.peerListen;
+  const { host, port } = follower.addresses.peerListen;
   const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
   for (const said of ['\0\0\0\0 nonsense', 'GET /raft HTTP/1.1\r\nHost: a\r\n\r\n', `${preface}${'\xff'.repeat(64)}`]) {
     const socket = connectSocket({ host, port });

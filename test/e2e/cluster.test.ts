@@ -16,15 +16,15 @@ import { hasTools } from '../support/tools.ts';
 
 /** A client of each member. They are closed with the test. */
 function clientsOf<const Members extends readonly Member[]>(members: Members): { [At in keyof Members]: Client } {
-  const clients = members.map(({ place }) => connect({ endpoints: [clientEndpointOf(place)] }));
+  const clients = members.map(({ addresses }) => connect({ endpoints: [clientEndpointOf(addresses)] }));
   onTestFinished(() => {
     for (const client of clients) client.close();
   });
   return clients as { [At in keyof Members]: Client };
 }
 
-const metricsOf = async ({ place }: Member): Promise<string> =>
-  (await fetch(`http://${clientEndpointOf(place)}/metrics`)).text();
+const metricsOf = async ({ addresses }: Member): Promise<string> =>
+  (await fetch(`http://${clientEndpointOf(addresses)}/metrics`)).text();
 
 /** Reads a watch until it has `last`. */
 async function heard(watch: Watch, last: string): Promise<string[]> {
@@ -61,7 +61,7 @@ test('a leader that stops hands over before it rejects clients', async () => {
   const watch = atLeader.watch('k', { prefix: true });
   await watch.created;
   const stopped = members[0].stop();
-  while (await isListening(members[0].place.clientPort)) await sleep(1);
+  while (await isListening(members[0].addresses.clientPort)) await sleep(1);
   // A client from there that requires a leader finds one.
   const found = await Promise.all(others.map((client) => client.status()));
   expect(found.some((status) => status.leader === status.memberId)).toBe(true);
@@ -95,7 +95,7 @@ test('a member that was away too long gets a snapshot, and its watchers miss not
 test.skipIf(!hasTools('etcdctl'))('a watch that wants a leader ends when the other members are gone', async () => {
   await using cluster = await startCluster({ flags: ['--election-timeout=2000'] });
   const [asked, ...others] = await rolesIn(cluster);
-  const args = [`--endpoints=${clientEndpointOf(asked.place)}`, 'watch', 'k'];
+  const args = [`--endpoints=${clientEndpointOf(asked.addresses)}`, 'watch', 'k'];
   // etcdctl asks for a leader behind each of its watches.
   const watch = runProgram('etcdctl', args, { env: { ETCDCTL_API: '3' } });
   await expect.poll(() => metricsOf(asked)).toMatch(/^etcd_debugging_mvcc_watcher_total 1$/m);

@@ -32,8 +32,10 @@ async function lastWords(member: Member): Promise<string> {
 }
 
 /** The member that answers at the address, and its value of these tests' key. */
-async function servedBy({ place }: Member): Promise<{ readonly memberId: bigint; readonly value: string | undefined }> {
-  await using client = connect({ endpoints: [clientEndpointOf(place)], deadlineMs: WITHIN_MS });
+async function servedBy({
+  addresses,
+}: Member): Promise<{ readonly memberId: bigint; readonly value: string | undefined }> {
+  await using client = connect({ endpoints: [clientEndpointOf(addresses)], deadlineMs: WITHIN_MS });
   const { kvs } = await client.get('key');
   const { memberId } = await client.status();
   return { memberId, value: kvs.map((kv) => textOf(kv.value))[0] };

@@ -12,7 +12,7 @@ import { ServerProcess } from '../../cluster/process/index.ts';
 import { grpcMessage } from '../bench/http2-frame.ts';
 import { takePorts } from '../support/ports.ts';
 import { runProgram, type Said } from '../support/run-program.ts';
-import { DEBIANS_PYTHON, hasGrpcio, hasTools, PATIENTLY } from '../support/tools.ts';
+import { DEBIANS_PYTHON, hasGrpcio, hasTools, LONG_COMMAND_TIMEOUT } from '../support/tools.ts';
 
 const ENTRY = resolve(import.meta.dirname, '../../dist/cli/main.js');
 const PROTO = resolve(import.meta.dirname, '../../proto');
@@ -104,7 +104,7 @@ describe.each([
     const etcdctl = (...args: readonly string[]): Promise<Said> =>
       runProgram(
         'etcdctl',
-        [PATIENTLY, `--endpoints=${url}`, ...(isSecure ? ['--cacert', file('ca.pem')] : []), ...args],
+        [LONG_COMMAND_TIMEOUT, `--endpoints=${url}`, ...(isSecure ? ['--cacert', file('ca.pem')] : []), ...args],
         {
           env: { ETCDCTL_API: '3' },
         },

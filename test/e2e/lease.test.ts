@@ -9,7 +9,7 @@ import { clientEndpointOf } from '../../cluster/local/layout.ts';
 import { type Client, connect, textOf } from '../../src/client/index.ts';
 import { rolesIn, startCluster } from '../support/test-cluster.ts';
 
-const clientOf = ({ place }: Member): Client => connect({ endpoints: [clientEndpointOf(place)] });
+const clientOf = ({ addresses }: Member): Client => connect({ endpoints: [clientEndpointOf(addresses)] });
 
 interface Deleted {
   readonly key: string;

@@ -5,7 +5,7 @@ import { connect } from '../../src/client/index.ts';
 import { takePorts } from '../support/ports.ts';
 import { runProgram, type Said } from '../support/run-program.ts';
 import { hasEtcd, running, watchraft } from '../support/servers.ts';
-import { PATIENTLY } from '../support/tools.ts';
+import { LONG_COMMAND_TIMEOUT } from '../support/tools.ts';
 
 const PORT = takePorts();
 const QUOTA_BYTES = 16 * 1024 * 1024;
@@ -22,7 +22,7 @@ test.skipIf(!hasEtcd())('the runbook makes a full store writable again', async (
   await using member = await running(watchraft, PORT, { flags: [`--quota-backend-bytes=${QUOTA_BYTES}`] });
   const { endpoint } = member.server;
   const etcdctl = (...args: readonly string[]): Promise<Said> =>
-    runProgram('etcdctl', [PATIENTLY, ...args], { env: { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: endpoint } });
+    runProgram('etcdctl', [LONG_COMMAND_TIMEOUT, ...args], { env: { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: endpoint } });
   await using client = connect({ endpoints: [endpoint] });
 
   let rejection: unknown;

@@ -108,7 +108,7 @@ test.skipIf(!hasEtcd())('three members restored from one file form a cluster, wh
     const place = present(
       cluster.members.find(({ name }) => name === added),
       'the new one',
-    ).place;
+    ).addresses;
     await using late = connect({ endpoints: [`127.0.0.1:${place.clientPort}`] });
     let found = 0;
     while (found < 20) found = (await late.get('key-', { prefix: true, serializable: true })).kvs.length;
@@ -153,13 +153,13 @@ test('with --force-new-cluster a surviving member continues alone, and others ca
   await using client = connect({ endpoints: cluster.endpoints });
   for (let i = 0; i < KEYS; i++) await client.put(`key-${i}`, 'before');
   const survivor = cluster.member('n2');
-  const endpoint = `127.0.0.1:${survivor.place.clientPort}`;
+  const endpoint = `127.0.0.1:${survivor.addresses.clientPort}`;
   // A majority has every acknowledged write, but the member that will be left may not have it yet.
   await using near = connect({ endpoints: [endpoint] });
   let held = 0;
   while (held < KEYS) held = (await near.get('key-', { prefix: true, serializable: true })).count;
   await Promise.all(cluster.members.map(({ name }) => cluster.kill(name)));
-  const peer = `http://${survivor.place.peerListen.host}:${survivor.place.peerPort}`;
+  const peer = `http://${survivor.addresses.peerListen.host}:${survivor.addresses.peerPort}`;
   const flags = [
     '--name=n2',
     `--listen-peer-urls=${peer}`,
@@ -170,7 +170,7 @@ test('with --force-new-cluster a surviving member continues alone, and others ca
     ServerProcess.start({
       command: [program, ...entry, ...flags, ...more],
       dataDir: survivor.dataDir,
-      clientPort: survivor.place.clientPort,
+      clientPort: survivor.addresses.clientPort,
     });
   await rm(cluster.member('n1').dataDir, { recursive: true });
   const forced = await start('--force-new-cluster');

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as tlsConnect } from 'node:tls';
 import { expect, test } from 'vitest';
 import type { ClusterTls } from '../../cluster/certificates/index.ts';
-import { clientEndpointOf, peerUrlOf, placeOf } from '../../cluster/local/layout.ts';
+import { addressesOf, clientEndpointOf, peerUrlOf } from '../../cluster/local/layout.ts';
 import { Member } from '../../cluster/local/member.ts';
 import { commandOf } from '../../cluster/process/index.ts';
 import type { Address } from '../../cluster/proxy/index.ts';
@@ -20,7 +20,7 @@ import { takePorts } from '../support/ports.ts';
 import { runProgram } from '../support/run-program.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { startCluster } from '../support/test-cluster.ts';
-import { hasTools, PATIENTLY } from '../support/tools.ts';
+import { hasTools, LONG_COMMAND_TIMEOUT } from '../support/tools.ts';
 
 const AUTO_PORT = takePorts();
 const READY_WITHIN_MS = 120_000;
@@ -43,7 +43,8 @@ test('three members serve only clients with a certificate', async () => {
       expect((await known.get('k')).kvs).toHaveLength(1);
     }),
   );
-  for (const { place } of cluster.members) await expectPeersOnly(place.peerListen, present(tls, 'certificates'));
+  for (const { addresses } of cluster.members)
+    await expectPeersOnly(addresses.peerListen, present(tls, 'certificates'));
   if (hasTools('etcdctl', 'curl')) await askFromOutside(endpoints, join(cluster.directory, 'tls'));
   const log = (): string => readFileSync(cluster.member('n1').logFile, 'utf8');
   await expect.poll(log).toContain('plain text on a port that speaks TLS');
@@ -77,7 +78,7 @@ async function askFromOutside(endpoints: readonly string[], certificates: string
   const etcdctl = await runProgram(
     'etcdctl',
     [
-      PATIENTLY,
+      LONG_COMMAND_TIMEOUT,
       `--endpoints=${endpoints.map((endpoint) => `https://${endpoint}`).join(',')}`,
       `--cacert=${file('ca.pem')}`,
       `--cert=${file('client.pem')}`,
@@ -95,11 +96,13 @@ async function askFromOutside(endpoints: readonly string[], certificates: string
 
 test('members with self-made certificates use TLS with each other and with all clients', async () => {
   await withTemporaryDirectory(async (directory) => {
-    const places = [1, 2, 3].map((number) => placeOf(number, { firstPort: AUTO_PORT, linked: false, secure: true }));
-    const initialCluster = places.map((place) => `${place.name}=${peerUrlOf(place)}`).join(',');
-    const members = places.map(
-      (place) =>
-        new Member(place, {
+    const layouts = [1, 2, 3].map((number) =>
+      addressesOf(number, { firstPort: AUTO_PORT, linked: false, secure: true }),
+    );
+    const initialCluster = layouts.map((addresses) => `${addresses.name}=${peerUrlOf(addresses)}`).join(',');
+    const members = layouts.map(
+      (addresses) =>
+        new Member(addresses, {
           command: commandOf(undefined),
           flags: ['--auto-tls', '--peer-auto-tls'],
           env: {},
@@ -116,7 +119,11 @@ test('members with self-made certificates use TLS with each other and with all c
       for (;;) {
         try {
           const ca = certificateOf(member);
-          await using client = connect({ endpoints: [clientEndpointOf(member.place)], tls: { ca }, deadlineMs: 1000 });
+          await using client = connect({
+            endpoints: [clientEndpointOf(member.addresses)],
+            tls: { ca },
+            deadlineMs: 1000,
+          });
           return (await client.get('k')).kvs[0]?.value.toString();
         } catch (error) {
           if (Date.now() > giveUpAt) throw error;
@@ -131,7 +138,7 @@ test('members with self-made certificates use TLS with each other and with all c
       const own = members.flatMap((member) => [certificateOf(member), certificateOf(member, 'peer')]);
       expect(new Set(own).size).toBe(6);
 
-      const endpoints = [clientEndpointOf(first.place)];
+      const endpoints = [clientEndpointOf(first.addresses)];
       await using client = connect({ endpoints, tls: { ca: certificateOf(first) } });
       await client.put('k', 'v');
       expect(await Promise.all(members.map(askedOf))).toEqual(['v', 'v', 'v']);
@@ -141,7 +148,7 @@ test('members with self-made certificates use TLS with each other and with all c
         await expect(stranger.get('k')).rejects.toThrow();
       }
       const version = 'GET /version HTTP/1.0\r\n\r\n';
-      expect(await heard(connectTcp(first.place.peerListen), version)).toContain('400 Bad Request');
+      expect(await heard(connectTcp(first.addresses.peerListen), version)).toContain('400 Bad Request');
 
       await first.kill();
       await first.start();

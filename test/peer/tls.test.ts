@@ -42,11 +42,11 @@ async function credentialsOf(
   const files = new CertificateFiles(join(directory, String(number++)));
   const ca = await authority();
   const pair = files.writePair(await (issuer ?? ca).issue({ commonName, hosts }));
-  const authorities = files.write('ca', (believed ?? ca).cert);
+  const trustedCas = files.write('ca', (believed ?? ca).cert);
   const logger = new MemoryLogger();
   return new Credentials({
     purpose: 'test',
-    files: { ...pair, authorities },
+    files: { ...pair, trustedCas },
     protocol: PROTOCOL,
     clock: new RealClock(),
     logger,
@@ -138,7 +138,7 @@ test.each([
   const believed = isForeign ? await Authority.make('another CA') : await authority();
   const credentials = new Credentials({
     purpose: 'test',
-    files: { authorities: files.write('ca', believed.cert) },
+    files: { trustedCas: files.write('ca', believed.cert) },
     protocol: PROTOCOL,
     clock: new RealClock(),
     logger: new MemoryLogger(),

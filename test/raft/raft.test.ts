@@ -24,7 +24,7 @@ function start(stored: Stored, limits: Partial<Limits> = {}, applied = 0): Raft 
 /** Does all there is to do, with a disk and a state machine that take no time. Returns what was sent. */
 function settle(raft: Raft): Message[] {
   const sent: Message[] = [];
-  while (raft.gather()) {
+  while (raft.flush()) {
     const { write, messages, committed } = raft.ready();
     sent.push(...messages);
     if (write !== undefined) raft.persisted(write.number);
@@ -78,7 +78,7 @@ test('a follower says how many ticks may pass before one of them matters', () =>
   const { idleTicks } = raft;
   expect(idleTicks).toBe(LIMITS.electionTicks - 1);
   for (let tick = 0; tick < idleTicks; tick++) raft.tick();
-  expect([raft.gather(), raft.idleTicks]).toEqual([false, 0]);
+  expect([raft.flush(), raft.idleTicks]).toEqual([false, 0]);
   hear(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 });
   expect(raft.idleTicks).toBe(idleTicks);
   raft.readIndex();
@@ -93,7 +93,7 @@ test('a single voter leads, and commits what is on its disk', () => {
   expect(raft.propose([bytesOf('x')])).toEqual({ kind: 'appended', index: 3, term: 2 });
   const { write, committed } = raft.ready();
   expect(committed).toEqual([]);
-  expect(raft.gather()).toBe(false);
+  expect(raft.flush()).toBe(false);
   raft.persisted(write?.number ?? 0);
   expect(raft.ready().committed.map(({ index }) => index)).toEqual([3]);
   const requestId = raft.readIndex();
@@ -165,7 +165,7 @@ test('after a change of the leader forwarded proposals are reported as lost, and
   const { reads, proposals } = raft.ready();
   expect(reads).toEqual([{ requestId: read, index: undefined }]);
   expect(proposal.kind === 'forwarded' && proposals).toEqual([
-    { requestId: proposal.kind === 'forwarded' && proposal.requestId, answer: { kind: 'unknown' } },
+    { requestId: proposal.kind === 'forwarded' && proposal.requestId, verdict: { kind: 'unknown' } },
   ]);
 });
 
@@ -173,7 +173,7 @@ test('a member that is not the leader rejects forwarded proposals definitely', (
   const raft = follower();
   const sent = hear(raft, '3', { kind: 'propose', requestId: 9, proposals: [{ kind: 'normal', data: bytesOf('x') }] });
   expect(ofKind(sent, 'proposeResponse')).toMatchObject([
-    { to: '3', requestId: 9, answer: { kind: 'refused', reason: 'noLeader' } },
+    { to: '3', requestId: 9, verdict: { kind: 'refused', reason: 'noLeader' } },
   ]);
 });
 
@@ -353,7 +353,7 @@ test('a follower whose disk hangs takes only so much, and continues when it writ
   const writes: number[] = [];
   for (let index = 2; index < 10; index++) {
     appendOne(raft, index);
-    while (raft.gather()) {
+    while (raft.flush()) {
       const { write } = raft.ready();
       if (write !== undefined) writes.push(write.number);
     }
@@ -370,7 +370,7 @@ test('a follower whose state machine is stuck takes only so much, and continues 
   const raft = follower({ unappliedBytesMax: 1000 });
   for (let index = 2; index < 10; index++) {
     appendOne(raft, index);
-    while (raft.gather()) {
+    while (raft.flush()) {
       const { write } = raft.ready();
       if (write !== undefined) raft.persisted(write.number);
     }

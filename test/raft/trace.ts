@@ -30,13 +30,13 @@
 import { bytesOf, present } from '../../src/base/index.ts';
 import * as raft from '../../src/raft/index.ts';
 import {
-  describeAnswer,
   describeEntries,
   describeHardState,
   describeMessage,
   describePosition,
   describeReady,
   describeStatus,
+  describeVerdict,
 } from '../support/describe-raft.ts';
 import { RaftChecker } from '../support/raft-checker.ts';
 import { RaftCluster, type RaftCode } from '../support/raft-cluster.ts';
@@ -191,7 +191,7 @@ class Trace {
   }
 
   #answer(id: string, result: raft.ProposeResult): void {
-    this.#lines.push(`${id}: ${result.kind === 'forwarded' ? 'forwarded' : describeAnswer(result)}`);
+    this.#lines.push(`${id}: ${result.kind === 'forwarded' ? 'forwarded' : describeVerdict(result)}`);
   }
 
   #stored(text: string): void {
@@ -255,7 +255,7 @@ class Trace {
       }
       if (!this.#slow.has(id)) this.#cluster.sync(id);
       this.#cluster.apply(id);
-    } while (running.gather());
+    } while (running.flush());
   }
 }
 

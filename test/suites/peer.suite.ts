@@ -21,7 +21,7 @@ const BODIES: readonly MessageBody[] = [
   { kind: 'timeoutNow' },
   { kind: 'transferLeadership', target: '2' },
   { kind: 'propose', requestId: 77, proposals: [{ kind: 'normal', data: Uint8Array.of(1, 2, 3) }] },
-  { kind: 'proposeResponse', requestId: 77, answer: { kind: 'appended', index: 5, term: 3 } },
+  { kind: 'proposeResponse', requestId: 77, verdict: { kind: 'appended', index: 5, term: 3 } },
   { kind: 'readIndex', requestId: 78 },
   { kind: 'readIndexResponse', requestId: 78, index: 5 },
 ];
@@ -53,7 +53,7 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
     const asked = async (body: Promise<Uint8Array>): Promise<string> => {
       let text: string | undefined;
       body.then(
-        (answer) => void (text = Buffer.from(answer).toString()),
+        (verdict) => void (text = Buffer.from(verdict).toString()),
         (error: unknown) => void (text = String(error)),
       );
       await world.until(() => text !== undefined);

@@ -45,16 +45,16 @@ export function describeEntries(entries: readonly Entry[]): string {
   return `[${entries.map(describeEntry).join(', ')}]`;
 }
 
-export function describeAnswer(answer: LeaderVerdict | ForwardOutcome['answer']): string {
-  switch (answer.kind) {
+export function describeVerdict(verdict: LeaderVerdict | ForwardOutcome['verdict']): string {
+  switch (verdict.kind) {
     case 'appended':
-      return `appended at ${describePosition(answer)}`;
+      return `appended at ${describePosition(verdict)}`;
     case 'refused':
-      return `refused: ${answer.reason}`;
+      return `refused: ${verdict.reason}`;
     case 'unknown':
       return 'unknown';
     default:
-      return unreachable(answer);
+      return unreachable(verdict);
   }
 }
 
@@ -99,7 +99,7 @@ function describeBody(message: Message): string {
       return `propose [${what.join(', ')}]`;
     }
     case 'proposeResponse':
-      return `proposeResponse ${describeAnswer(message.answer)}`;
+      return `proposeResponse ${describeVerdict(message.verdict)}`;
     case 'readIndex':
       return 'readIndex';
     case 'readIndexResponse':
@@ -138,7 +138,7 @@ export function describeReady(ready: Ready): string[] {
   }
   if (ready.committed.length > 0) lines.push(`committed ${describeEntries(ready.committed)}`);
   for (const { index } of ready.reads) lines.push(index === undefined ? 'read refused' : `read at ${index}`);
-  for (const { answer } of ready.proposals) lines.push(`forwarded proposal ${describeAnswer(answer)}`);
+  for (const { verdict } of ready.proposals) lines.push(`forwarded proposal ${describeVerdict(verdict)}`);
   return lines;
 }
 

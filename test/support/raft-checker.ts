@@ -62,9 +62,9 @@ export class RaftChecker implements ClusterObserver {
       expect(member.hasDurably(entry), `${member.id} is to apply ${entry.index}/${entry.term}, not on its disk yet`);
     }
     for (const { requestId, index } of ready.reads) this.#checkRead(member, requestId, index);
-    for (const { requestId, answer } of ready.proposals) {
+    for (const { requestId, verdict } of ready.proposals) {
       const contents = this.#forwarded.get(keyOf(member, requestId)) ?? [];
-      if (answer.kind === 'refused') for (const content of contents) this.#refused.add(content);
+      if (verdict.kind === 'refused') for (const content of contents) this.#refused.add(content);
     }
   }
 

@@ -159,7 +159,7 @@ export class RaftCluster {
   take(id: MemberId): Ready[] {
     const member = this.member(id);
     const taken: Ready[] = [];
-    while (member.running.gather()) {
+    while (member.running.flush()) {
       const ready = member.running.ready();
       taken.push(ready);
       this.#observer.onReady(member, ready);

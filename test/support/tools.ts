@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 export const DEBIANS_PYTHON = '/usr/bin/python3';
 
 /** For etcdctl: by itself it waits for five seconds, which a write takes now and then on a disk that others use. */
-export const PATIENTLY = '--command-timeout=20s';
+export const LONG_COMMAND_TIMEOUT = '--command-timeout=20s';
 
 /** Whether all of these can be run. Throws in CI if one cannot. */
 export function hasTools(...programs: readonly string[]): boolean {

@@ -51,8 +51,8 @@ function serve(options: Partial<ServeOptions> = {}): Promise<TlsPort> {
 
 /** Serves clients of the CA only. */
 function serveKnown(options: Partial<ServeOptions> = {}): Promise<TlsPort> {
-  const authorities = server.write(`ca-${names++}`, ca.cert);
-  return serve({ requireCertificate: true, ...options, files: { authorities, ...options.files } });
+  const trustedCas = server.write(`ca-${names++}`, ca.cert);
+  return serve({ requireCertificate: true, ...options, files: { trustedCas, ...options.files } });
 }
 
 describe('both protocols', () => {

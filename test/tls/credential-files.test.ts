@@ -53,7 +53,7 @@ test.each<[string, (text: string) => string | Buffer]>([
   ['as DER', bareOf],
 ])('certificates and keys are read that were saved %s', async (_how, save) => {
   const { cert, key } = issued;
-  const read = await withFiles({ cert: save(cert), key: save(key), authorities: save(cert) }, readCredential);
+  const read = await withFiles({ cert: save(cert), key: save(key), trustedCas: save(cert) }, readCredential);
   const serial = (pem: string | undefined): string => new X509Certificate(pem ?? '').serialNumber;
   expect([serial(read.cert), serial(read.ca?.[0])]).toEqual([serial(cert), serial(cert)]);
   expect(createPrivateKey(read.key ?? '').equals(createPrivateKey(key))).toBe(true);
@@ -63,7 +63,7 @@ test.each(['', '\n'])('all of several DER files that were joined are read, with 
   const ca = await authority();
   const joined = (...pems: string[]): Buffer => Buffer.concat(pems.flatMap((pem) => [bareOf(pem), Buffer.from(end)]));
   const revoked = joined(ca.revoke([]), ca.revoke([issued.cert]));
-  await withFiles({ revoked, authorities: joined(ca.cert, issued.cert) }, (files) => {
+  await withFiles({ revoked, trustedCas: joined(ca.cert, issued.cert) }, (files) => {
     expect(readRevoked(files).map(({ serials }) => serials.size)).toEqual([0, 1]);
     expect(readCredential(files).ca).toHaveLength(2);
   });

@@ -132,9 +132,9 @@ test('a certificate that is revoked later is rejected from then on', async () =>
   const clock = new SteppedClock();
   const made = files();
   const pair = await made.issue({ commonName: 'one', hosts: HOSTS });
-  const authorities = made.write('ca', ca.cert);
+  const trustedCas = made.write('ca', ca.cert);
   const revoked = made.write('crl', ca.revoke([]));
-  await using port = await serveTls({ files: { ...pair, authorities, revoked }, clock, requireCertificate: true });
+  await using port = await serveTls({ files: { ...pair, trustedCas, revoked }, clock, requireCertificate: true });
   const client = await ca.issue({ commonName: 'client' });
   expect(await askHttp(port.port, client)).toMatch(/hello$/);
   made.write('crl', ca.revoke([client.cert]));
@@ -159,7 +159,7 @@ describe('unusable files are named', () => {
       [{ cert: corrupt, key }, `--damaged ${corrupt.path} has a certificate that cannot be read`],
       [{ cert, key: garbage }, `--garbage ${garbage.path} has no private key: it is neither PEM nor DER`],
       [{ cert, key: other }, `--other ${other.path} is not the key of --cert-file ${cert.path}`],
-      [{ cert, key, authorities: key }, `--key-file ${key.path} has no certificate: it has PRIVATE KEY`],
+      [{ cert, key, trustedCas: key }, `--key-file ${key.path} has no certificate: it has PRIVATE KEY`],
       [{ cert, key, revoked: garbage }, `--garbage ${garbage.path} has no revocation list: it is neither PEM nor DER`],
     ];
     for (const [given, problem] of cases) expect(() => load(given), problem).toThrow(problem);

@@ -53,8 +53,8 @@ describe('a trusted issuing CA without its root', () => {
   test('accepts its own clients only, also after the files were read again', async () => {
     const clock = new SteppedClock();
     const made = files();
-    const authorities = made.write('ca', root.cert);
-    await using port = await serve({ clock, files: { authorities } });
+    const trustedCas = made.write('ca', root.cert);
+    await using port = await serve({ clock, files: { trustedCas } });
     // The server does not know that the root has signed the issuer, unless the client shows the issuer's certificate.
     expect(await isLetIn(port, client)).toBe(false);
     expect(await isLetIn(port, { ...client, cert: client.cert + issuer.cert })).toBe(true);
@@ -69,7 +69,7 @@ describe('a trusted issuing CA without its root', () => {
     await using port = await serve({ requireCertificate: false, files: files().writePair(server) });
     const credentials = new Credentials({
       purpose: 'test',
-      files: { authorities: files().write('ca', issuer.cert) },
+      files: { trustedCas: files().write('ca', issuer.cert) },
       protocol: PROTOCOL,
       clock: new SteppedClock(),
       logger: new MemoryLogger(),
@@ -90,7 +90,7 @@ describe('a revocation list', () => {
 
   test('stays in force past its date, with a warning', async () => {
     const { list, revoked } = await revoking(new Date(Date.now() - DAY_MS));
-    await using port = await serve({ files: { authorities: certificates(), revoked: files().write('crl', list) } });
+    await using port = await serve({ files: { trustedCas: certificates(), revoked: files().write('crl', list) } });
     expect(await isLetIn(port, client)).toBe(true);
     expect(await isLetIn(port, revoked)).toBe(false);
     expect(port.refused).toMatchObject([
@@ -109,7 +109,7 @@ describe('a revocation list', () => {
     const needsCurrentLists = true;
     await using port = await serve({
       needsCurrentLists,
-      files: { authorities: certificates(), revoked: files().write('crl', list) },
+      files: { trustedCas: certificates(), revoked: files().write('crl', list) },
     });
     expect(await isLetIn(port, client)).toBe(false);
     expect(port.refused).toMatchObject([{ error: 'the revocation list of its authority is past its date' }]);
@@ -118,7 +118,7 @@ describe('a revocation list', () => {
 
   test('of the root can revoke a CA with all its clients', async () => {
     const revoked = files().write('crl', issuer.revoke([]) + root.revoke([issuer.cert]));
-    await using port = await serve({ files: { authorities: certificates(), revoked } });
+    await using port = await serve({ files: { trustedCas: certificates(), revoked } });
     expect(await isLetIn(port, client)).toBe(false);
   });
 
@@ -131,8 +131,8 @@ describe('a revocation list', () => {
     const other = await root.subordinate('other');
     const good = await other.issue({ commonName: 'good' });
     const revoked = files().write('crl', root.revoke([issuer.cert]));
-    for (const authorities of [files().write('ca', root.cert), certificates()]) {
-      await using port = await serve({ files: { authorities, revoked } });
+    for (const trustedCas of [files().write('ca', root.cert), certificates()]) {
+      await using port = await serve({ files: { trustedCas, revoked } });
       expect(await isLetIn(port, hiding)).toBe(false);
       expect(await isLetIn(port, { ...good, cert: good.cert + other.cert })).toBe(true);
     }

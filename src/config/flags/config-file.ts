@@ -42,12 +42,12 @@ export function readConfigFile(path: string, text: string, settings: Settings): 
     for (const [name, value] of Object.entries(mapping)) {
       const inner = [...names, name];
       const key = inner.join('.');
-      const place = `${path}${lineOf(inner)}`;
+      const location = `${path}${lineOf(inner)}`;
       const flag = flagOfKey(key);
       if (isGroup(key)) {
-        if (value !== null) read(mappingOf(place, `${key} must be a mapping`, value), inner);
+        if (value !== null) read(mappingOf(location, `${key} must be a mapping`, value), inner);
       } else if (flag === undefined) unknown.push(withMeaning(key));
-      else if (value !== null) set(place, key, flag, value, settings);
+      else if (value !== null) set(location, key, flag, value, settings);
       if (flag?.type === 'duration' && TINY.test(String(value))) tiny.push(key);
     }
   };
@@ -131,9 +131,9 @@ function parsed(path: string, given: string): Content {
   }
 }
 
-function mappingOf(place: string, problem: string, value: unknown): Mapping {
+function mappingOf(location: string, problem: string, value: unknown): Mapping {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Mapping;
-  throw new ConfigError(`${place}: ${problem}`);
+  throw new ConfigError(`${location}: ${problem}`);
 }
 
 const WANTED: Partial<Record<FlagType, string>> = {
@@ -144,10 +144,10 @@ const WANTED: Partial<Record<FlagType, string>> = {
   unsigned32: 'a whole number from 0 to 4294967295',
 };
 
-function set(place: string, key: string, flag: Flag, value: unknown, settings: Settings): void {
+function set(location: string, key: string, flag: Flag, value: unknown, settings: Settings): void {
   const text = textOf(flag, value);
   const problem = (why: string, cause?: unknown): ConfigError =>
-    new ConfigError(`${place}: invalid value for ${key}: ${why}`, { cause });
+    new ConfigError(`${location}: invalid value for ${key}: ${why}`, { cause });
   if (text === undefined) throw problem(`must be text, not ${JSON.stringify(value)}`);
   if (text.includes('\uFFFD')) throw problem('has characters that are not UTF-8: save the file as UTF-8');
   // Empty quotes are a string, but neither a number nor a choice.

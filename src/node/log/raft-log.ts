@@ -221,7 +221,7 @@ export class RaftLog implements ReplicatedLog {
     this.#proposals.applied(index, term);
     // Mostly there is nothing to do, and no Ready needs to be scheduled.
     this.#guarded(() => {
-      if (this.#raft.gather()) this.#scheduleReady();
+      if (this.#raft.flush()) this.#scheduleReady();
     });
   }
 
@@ -367,7 +367,7 @@ export class RaftLog implements ReplicatedLog {
     if (this.#isPumping || this.#closed) return;
     this.#isPumping = true;
     try {
-      while (this.#raft.gather()) this.#begin(this.#raft.ready());
+      while (this.#raft.flush()) this.#begin(this.#raft.ready());
     } finally {
       this.#isPumping = false;
     }

@@ -75,17 +75,17 @@ export class ProposalTracker<P extends Proposed> {
   }
 
   /** The leader's response, or that there will be none. */
-  forwarded({ requestId, answer }: ForwardOutcome): void {
+  forwarded({ requestId, verdict }: ForwardOutcome): void {
     const batch = this.#byRequestId.get(requestId);
     if (batch === undefined) return;
     this.#byRequestId.delete(requestId);
-    if (answer.kind === 'appended') {
-      batch.term = answer.term;
-      batch.last = answer.index + batch.proposals.length - 1;
-    } else if (answer.kind === 'refused') {
+    if (verdict.kind === 'appended') {
+      batch.term = verdict.term;
+      batch.last = verdict.index + batch.proposals.length - 1;
+    } else if (verdict.kind === 'refused') {
       const { proposals } = batch;
       batch.proposals = [];
-      this.#rejected(answer.reason, proposals);
+      this.#rejected(verdict.reason, proposals);
     }
   }
 

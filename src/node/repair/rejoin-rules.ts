@@ -96,8 +96,8 @@ export function judge(request: RejoinRequest, view: ClusterView): RejoinVerdict 
  */
 function isSecondOfTwo({ loss }: RejoinRequest, { id }: ClusterMember, view: ClusterView): boolean {
   const { self, voters } = view;
-  const isPair = id !== self && voters.length === 2 && voters.includes(self) && voters.includes(id);
-  return isPair && loss !== 'removed' && !view.hasHadLog(id);
+  const isTwoVoters = id !== self && voters.length === 2 && voters.includes(self) && voters.includes(id);
+  return isTwoVoters && loss !== 'removed' && !view.hasHadLog(id);
 }
 
 /** Why `old` cannot be replaced now; undefined if it can. */

@@ -6,7 +6,7 @@
 import { type Bytes, type Clock, EMPTY_BYTES, type Key, STEP_ITEMS } from '../../base/index.ts';
 import { ProtoReader } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
-import { encodeMessage, LEASE_KEYS_MAX, type LeasesAsked } from '../../rpc/index.ts';
+import { encodeMessage, LEASE_KEYS_MAX, type LeasePage } from '../../rpc/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 
 const LEASES = '/etcdserverpb.Lease/LeaseLeases';
@@ -29,7 +29,7 @@ export interface LeasesSeen {
   readonly leases: readonly LeaseSeen[];
 }
 
-export async function leasesOfEtcd(call: UnaryCall, page: LeasesAsked, clock: Clock): Promise<LeasesSeen> {
+export async function leasesOfEtcd(call: UnaryCall, page: LeasePage, clock: Clock): Promise<LeasesSeen> {
   const { total, ids } = await listed(await call(LEASES, EMPTY_BYTES), page, clock);
   const leases = await Promise.all(
     ids.map(async (id) => {
@@ -44,7 +44,7 @@ export async function leasesOfEtcd(call: UnaryCall, page: LeasesAsked, clock: Cl
 /** LeaseLeasesResponse { leases = 2 { ID = 1 } } */
 async function listed(
   response: Bytes,
-  { id, from, limit }: LeasesAsked,
+  { id, from, limit }: LeasePage,
   clock: Clock,
 ): Promise<{ readonly total: number; readonly ids: readonly bigint[] }> {
   const ids: bigint[] = [];

@@ -32,11 +32,11 @@ parentPort.on('message', ({ password, hash, cost }) => {
 });
 `;
 
-type Answer = ReturnType<typeof bcryptjs.hashSync> | ReturnType<typeof bcryptjs.compareSync>;
+type JobResult = ReturnType<typeof bcryptjs.hashSync> | ReturnType<typeof bcryptjs.compareSync>;
 
 interface Job {
   readonly message: { readonly password: string; readonly hash?: string; readonly cost?: number };
-  readonly resolve: (response: Answer) => void;
+  readonly resolve: (response: JobResult) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -76,7 +76,7 @@ export class Passwords {
     this.#worker = undefined;
   }
 
-  #run(message: Job['message']): Promise<Answer> {
+  #run(message: Job['message']): Promise<JobResult> {
     if (this.#jobs.length >= PASSWORDS_WAITING_MAX) return Promise.reject(new RequestError('tooManyRequests'));
     return new Promise((resolve, reject) => {
       this.#jobs.push({ message, resolve, reject });
@@ -96,7 +96,7 @@ export class Passwords {
     const worker = new Worker(THREAD, { eval: true, workerData: library, execArgv: [] });
     // The thread does not keep the process running.
     worker.unref();
-    worker.on('message', (response: Answer) => {
+    worker.on('message', (response: JobResult) => {
       this.#jobs.shift()?.resolve(response);
       this.#next();
     });

@@ -41,7 +41,7 @@ const READ_WITHIN_MS = 2000;
 const READ_WITHOUT_DISK_WITHIN_MS = 100;
 
 /** Resolves if all is well; rejects with why not. */
-type Check = (asked: Pick<ProbeOptions, 'member' | 'clock'>) => Promise<void>;
+type Check = (parts: Pick<ProbeOptions, 'member' | 'clock'>) => Promise<void>;
 
 /** By name. */
 export type Checks = ReadonlyMap<string, Check>;

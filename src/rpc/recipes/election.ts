@@ -46,7 +46,7 @@ class ElectionService {
     const slot = await queue.enter(int64Of(lease), wanted);
     try {
       if (slot.found !== undefined && !equalBytes(slot.found.value, wanted)) await queue.put(slot, wanted);
-      await queue.turn(slot);
+      await queue.waitUntilFirst(slot);
       const { key, createRevision, lease: session, revision } = slot;
       return encodeMessage(pb.CampaignResponse, {
         // The revision of the candidacy, not of the victory, as in etcd.

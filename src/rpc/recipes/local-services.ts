@@ -22,7 +22,7 @@ export interface KeyValue {
 export interface TxnResult {
   readonly succeeded: boolean;
   readonly revision: number;
-  readonly pairs: readonly (KeyValue | undefined)[];
+  readonly keyValues: readonly (KeyValue | undefined)[];
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -46,11 +46,11 @@ export class LocalServices {
       success: [then],
       failure: otherwise,
     });
-    const answer = decodeMessage(pb.TxnResponse, await this.#unary('/etcdserverpb.KV/Txn', request));
+    const txn = decodeMessage(pb.TxnResponse, await this.#unary('/etcdserverpb.KV/Txn', request));
     return {
-      succeeded: answer.succeeded,
-      revision: numberOf(answer.header?.revision),
-      pairs: (answer.responses ?? []).map((response) => keyValueOf(response.response_range)),
+      succeeded: txn.succeeded,
+      revision: numberOf(txn.header?.revision),
+      keyValues: (txn.responses ?? []).map((response) => keyValueOf(response.response_range)),
     };
   }
 

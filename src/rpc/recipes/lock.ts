@@ -24,7 +24,7 @@ async function lock(member: Member, options: RecipeOptions, request: Bytes, call
   const queue = new WaitQueue(keyOf(name ?? EMPTY_BYTES), options, call);
   const slot = await queue.enter(int64Of(lease), EMPTY_BYTES);
   try {
-    const revision = await queue.turn(slot);
+    const revision = await queue.waitUntilFirst(slot);
     return encodeMessage(pb.LockResponse, {
       header: headerFields(headerOf(member, revision)),
       key: bytesOf(slot.key),

@@ -82,7 +82,7 @@ export class WaitQueue {
   async enter(lease: bigint, value: Bytes): Promise<Entered> {
     const given = lease === 0n ? await this.#services.grant(SESSION_SECONDS) : lease;
     const key = `${this.#prefix}${given.toString(16)}`;
-    const { succeeded, revision, pairs } = await this.#services.ifCreatedAt(
+    const { succeeded, revision, keyValues } = await this.#services.ifCreatedAt(
       key,
       0,
       { request_put: { key: bytesOf(key), value, lease: given } },
@@ -91,7 +91,7 @@ export class WaitQueue {
     );
     this.#callers.admit(this.#call, this.#uncancelled);
     if (succeeded) return { key, createRevision: revision, lease: given, revision, found: undefined, wasHead: false };
-    const [found, head] = pairs;
+    const [found, head] = keyValues;
     const { createRevision } = present(found, 'the pair that is in the way');
     return { key, createRevision, lease: given, revision, found, wasHead: head?.createRevision === createRevision };
   }
@@ -100,7 +100,7 @@ export class WaitQueue {
    * Resolves with the store's revision when the slot is the head of the queue. Rejects with RequestError sessionExpired
    * if the slot is gone, and with watchCanceled if the call is cancelled.
    */
-  async turn(slot: Slot): Promise<number> {
+  async waitUntilFirst(slot: Slot): Promise<number> {
     const changes = new Changes(this.#watchable, this.#call);
     try {
       for (;;) {
@@ -165,11 +165,11 @@ export class WaitQueue {
 
   /** Whether the slot still exists, and its predecessor. */
   async #look({ key, createRevision }: Slot): Promise<{ revision: number; before: Key | undefined }> {
-    const { succeeded, revision, pairs } = await this.#services.ifCreatedAt(key, createRevision, {
+    const { succeeded, revision, keyValues } = await this.#services.ifCreatedAt(key, createRevision, {
       request_range: byCreation(this.#prefix, this.#end, 'DESCEND', { max_create_revision: createRevision - 1 }),
     });
     if (!succeeded) throw new RequestError('sessionExpired');
-    const [found] = pairs;
+    const [found] = keyValues;
     return { revision, before: found === undefined ? undefined : keyOf(found.message.key ?? EMPTY_BYTES) };
   }
 }

@@ -170,7 +170,7 @@ class LargeResponse {
         reservation.check();
         reservation.progressed();
         const part = out.take(frames, PART_BYTES);
-        isLast = !out.hasPieces;
+        isLast = !out.hasParts;
         // What the wire has, counts against the limit of the port.
         reservation.shrinkTo(reservation.bytes - lengthOf(part));
         if (isLast) reservation.close();

@@ -14,7 +14,7 @@ import {
   type EncodedMessage,
   joined,
   lengthOf,
-  PIECE_BYTES_MIN,
+  PART_BYTES_MIN,
   ProtoWriter,
   type ResponseHeader,
   writeHeader,
@@ -196,7 +196,7 @@ function copiedBytes(events: readonly SharedEvent[], prevKv: boolean): number {
   let bytes = 0;
   for (const event of events) {
     const size = event.sizeBytes(prevKv);
-    bytes += size < PIECE_BYTES_MIN ? size : EVENT_HEAD_BYTES;
+    bytes += size < PART_BYTES_MIN ? size : EVENT_HEAD_BYTES;
   }
   return bytes;
 }

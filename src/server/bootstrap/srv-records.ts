@@ -49,9 +49,9 @@ export async function membersInDns(
   if (urls.length === 0) throw new Error(`no SRV record names a member (${problems.join('; ')})`);
   // Every member has to come to the same list, in whatever order its records come.
   const known = [...new Set(urls)].sort();
-  const ownPlaces = new Set((await Promise.all(own.peerUrls.map((url) => placesOf(url, resolver)))).flat());
+  const ownHostPorts = new Set((await Promise.all(own.peerUrls.map((url) => hostPortsOf(url, resolver)))).flat());
   const isOwn = await Promise.all(
-    known.map(async (url) => (await placesOf(url, resolver)).some((place) => ownPlaces.has(place))),
+    known.map(async (url) => (await hostPortsOf(url, resolver)).some((hostPort) => ownHostPorts.has(hostPort))),
   );
   if (!isOwn.includes(true)) {
     throw new Error(
@@ -67,7 +67,7 @@ export async function membersInDns(
 }
 
 /** 'http 10.0.0.1 2380', for each address of the host; and one with its name, which needs no response. */
-async function placesOf(url: string, resolver: Resolver): Promise<readonly string[]> {
+async function hostPortsOf(url: string, resolver: Resolver): Promise<readonly string[]> {
   const { protocol, hostname, port } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, '');
   const found = isIP(host) === 0 ? await resolver.addressesOf(host).catch(() => []) : [];

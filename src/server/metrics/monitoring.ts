@@ -56,14 +56,14 @@ export async function serveRoutes(config: ServerConfig, http: HttpServerOptions,
     const policyOf = (url: MemberUrl): TlsPolicy | undefined => tls?.policyOf('client', url);
     await listenAll(
       { flag: 'listen-metrics-urls', urls: config.listenMetricsUrls, policyOf, reusePort: config.reusePort },
-      async (place, entrance) => {
+      async (address, entrance) => {
         const port = new PortMux({
           ...entrance,
           grpc: (socket) => socket.destroy(),
           http: (socket) => server.accept(socket),
           onRejected: tls?.refused('client'),
         });
-        await port.listenAt(place);
+        await port.listenAt(address);
         ports.push(port);
       },
     );

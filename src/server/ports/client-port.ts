@@ -67,11 +67,11 @@ export async function openClientPort(options: OpenPortOptions): Promise<ClientPo
   try {
     await listenAll(
       { flag: 'listen-client-urls', urls: config.listenClientUrls, policyOf, reusePort },
-      (place, entrance) => port.listenAt(place, hasHttpAddresses ? { ...entrance, serves: 'grpc' } : entrance),
+      (address, entrance) => port.listenAt(address, hasHttpAddresses ? { ...entrance, serves: 'grpc' } : entrance),
     );
     await listenAll(
       { flag: 'listen-client-http-urls', urls: config.listenClientHttpUrls, policyOf, reusePort },
-      (place, entrance) => port.listenAt(place, { ...entrance, serves: 'http' }),
+      (address, entrance) => port.listenAt(address, { ...entrance, serves: 'http' }),
     );
   } catch (error) {
     await port.close(0);

@@ -67,7 +67,7 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     failpoints,
     watchable: node.watchable,
   });
-  const answers = memberConsoleCalls({
+  const jsonHandlers = memberConsoleCalls({
     clock,
     member: node,
     reports: options.reports,
@@ -76,7 +76,7 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     methods: api,
     isReadOnly: config.console === 'read-only',
   });
-  const forReplicas = config.console === 'off' ? [] : callsAsMethods(auth.callers, answers);
+  const forReplicas = config.console === 'off' ? [] : callsAsMethods(auth.callers, jsonHandlers);
   const calls = {
     methods: new Map([...api, ...forReplicas]),
     observer: metrics.callObserver,
@@ -86,7 +86,7 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
       if (error instanceof InvariantError) node.failed(error);
     },
   };
-  const site = siteOf({ config, clock, logger, callers: auth.callers, answers });
+  const site = siteOf({ config, clock, logger, callers: auth.callers, jsonHandlers });
   const port = await openClientPort({ ...options, calls, site }).catch(async (error: unknown) => {
     await auth.passwords.close();
     throw error;

@@ -14,15 +14,15 @@ export interface SiteOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly callers: Pick<Callers, 'identify'>;
-  readonly answers: ReadonlyMap<string, JsonHandler>;
+  readonly jsonHandlers: ReadonlyMap<string, JsonHandler>;
 }
 
-export function siteOf({ config, clock, logger, callers, answers }: SiteOptions): OpenPortOptions['site'] {
+export function siteOf({ config, clock, logger, callers, jsonHandlers }: SiteOptions): OpenPortOptions['site'] {
   if (config.console === 'off') return undefined;
   const isReadOnly = config.console === 'read-only';
   const onError = (path: string, error: unknown): void => logger.error('the console failed', { path, error });
   return (gateway) => {
-    const calls = consoleCalls({ callers, clock, answers, isReadOnly, gateway, onError });
+    const calls = consoleCalls({ callers, clock, jsonHandlers, isReadOnly, gateway, onError });
     return consoleSite({ directory: DIRECTORY, calls, hosts: config.hostNames, onError });
   };
 }

@@ -22,7 +22,7 @@ export interface Listening {
  */
 export async function listenAll(
   { flag, urls, policyOf, reusePort }: Listening,
-  open: (place: ListenAddress, entrance: Entrance) => Promise<unknown>,
+  open: (address: ListenAddress, entrance: Entrance) => Promise<unknown>,
 ): Promise<void> {
   for (const first of urls.filter((url, at) => urls.findIndex((one) => addressName(one) === addressName(url)) === at)) {
     const same = urls.filter((url) => addressName(url) === addressName(first));
@@ -32,7 +32,7 @@ export async function listenAll(
       takesPlain: same.some((url) => !isSecure(url)),
     };
     try {
-      await open(placeOf(first, reusePort), entrance);
+      await open(listenAddressOf(first, reusePort), entrance);
     } catch (error) {
       const texts = same.map(({ text }) => text).join(' and ');
       throw new Error(`cannot listen on ${texts} (--${flag})${explained(error)}`, { cause: error });
@@ -58,7 +58,7 @@ const addressOf = (host: string): string => (host === 'localhost' ? '127.0.0.1' 
 
 const addressName = (url: MemberUrl): string => (isUnix(url) ? url.host : `${addressOf(url.host)} ${url.port}`);
 
-function placeOf(url: MemberUrl, reusePort: boolean): ListenAddress {
+function listenAddressOf(url: MemberUrl, reusePort: boolean): ListenAddress {
   if (url.held !== undefined) return { held: url.held };
   return isUnix(url) ? { path: url.host } : { host: addressOf(url.host), port: url.port, reusePort };
 }

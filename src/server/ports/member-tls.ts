@@ -87,7 +87,7 @@ async function policy(options: MemberTlsOptions, port: PortTlsConfig): Promise<P
       credentials: credentials(options, `${port.side} port`, { ...port.files, ...ownFiles }),
       clock,
       // As in etcd, naming certificate authorities means that certificates are required.
-      requireCertificate: port.certAuth || port.files.authorities !== undefined,
+      requireCertificate: port.certAuth || port.files.trustedCas !== undefined,
       allowed: port.allowed,
       objection: port.checkAddress ? addressProblem : undefined,
     },

@@ -109,7 +109,7 @@ export async function listenForPeers(
         policyOf: (url) => tls.policyOf('peer', url),
         reusePort: config.reusePort,
       },
-      (place, entrance) => port.listenAt(place, entrance),
+      (address, entrance) => port.listenAt(address, entrance),
     );
   } catch (error) {
     await close();

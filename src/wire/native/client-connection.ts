@@ -146,7 +146,7 @@ export class ClientConnection implements FrameSink, CallHost {
    * Sends one request and returns its response. Rejects with an Error that has the text of the status, or if the
    * response takes too long.
    */
-  ask(path: string, request: Message, timeoutMs: number): Promise<Bytes> {
+  unary(path: string, request: Message, timeoutMs: number): Promise<Bytes> {
     return new Promise((resolve, reject) => {
       let response: Bytes | undefined;
       const call = this.call(path, {

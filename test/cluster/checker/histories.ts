@@ -1,6 +1,15 @@
 /** Small histories by hand. */
 
-import type { Delete, LoggedEvent, Operation, PairPut, Put, Read, Swap, Told } from '../../../cluster/checker/index.ts';
+import type {
+  Delete,
+  LoggedEvent,
+  Operation,
+  PairPut,
+  Put,
+  Read,
+  Swap,
+  WatcherHistory,
+} from '../../../cluster/checker/index.ts';
 import { markOf, RevisionLog } from '../../../cluster/checker/index.ts';
 
 type Time = readonly [invokedAt: number, completedAt: number];
@@ -79,7 +88,11 @@ export function logOf(...revisions: readonly (readonly LoggedEvent[])[]): Revisi
 }
 
 /** A watcher that was told these revisions, of those in the log. */
-export function toldOf(log: RevisionLog, revisions: readonly number[], rest: Partial<Told> = {}): Told {
+export function toldOf(
+  log: RevisionLog,
+  revisions: readonly number[],
+  rest: Partial<WatcherHistory> = {},
+): WatcherHistory {
   const watcher = { prefix: '', without: undefined, ...rest };
   const marks = revisions.map((revision) =>
     markOf(

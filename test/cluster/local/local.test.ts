@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { callControl, NoRunnerError, serveControl } from '../../../cluster/local/control.ts';
-import { flagsOf, placeOf } from '../../../cluster/local/layout.ts';
+import { addressesOf, flagsOf } from '../../../cluster/local/layout.ts';
 import { endLeftovers } from '../../../cluster/local/leftovers.ts';
 import { type ClusterView, gaugesOf, type MemberView } from '../../../cluster/local/monitor.ts';
 import { parseOptions } from '../../../cluster/local/options.ts';
@@ -12,7 +12,7 @@ import { present } from '../../../src/base/index.ts';
 import { withTemporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('members have the ports that local clusters of etcd have', () => {
-  const places = [1, 2, 3, 4].map((number) => placeOf(number, { firstPort: undefined, linked: true }));
+  const places = [1, 2, 3, 4].map((number) => addressesOf(number, { firstPort: undefined, linked: true }));
   expect(places.map(({ clientPort, peerPort }) => [clientPort, peerPort])).toEqual([
     [2379, 2380],
     [22379, 22380],
@@ -23,10 +23,10 @@ test('members have the ports that local clusters of etcd have', () => {
 
 test('a member listens behind its link proxy', () => {
   const joining = { initialCluster: 'n1=http://127.0.0.1:25021', state: 'new' } as const;
-  const flags = flagsOf(placeOf(1, { firstPort: 25020, linked: true }), '/data/n1', joining);
+  const flags = flagsOf(addressesOf(1, { firstPort: 25020, linked: true }), '/data/n1', joining);
   expect(flags).toContain('--listen-peer-urls=http://127.0.0.11:25021');
   expect(flags).toContain('--initial-advertise-peer-urls=http://127.0.0.1:25021');
-  const alone = flagsOf(placeOf(1, { firstPort: 25020, linked: false }), '/data/n1', joining);
+  const alone = flagsOf(addressesOf(1, { firstPort: 25020, linked: false }), '/data/n1', joining);
   expect(alone).toContain('--listen-peer-urls=http://127.0.0.1:25021');
 });
 

@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from 'vitest';
-import { type EncodedMessage, fragmentsOf, joined, PIECE_BYTES_MIN } from '../../../src/codec/index.ts';
+import { type EncodedMessage, fragmentsOf, joined, PART_BYTES_MIN } from '../../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
 import { ResponseEncoder } from '../../../src/rpc/watch/response-encoder.ts';
 import {
@@ -112,7 +112,7 @@ test('each put has its own content', () => {
 
 test('a large value is sent without a copy', () => {
   const bench = new Bench();
-  const [response] = bench.received('x'.repeat(PIECE_BYTES_MIN), [PLAIN_ONE]);
+  const [response] = bench.received('x'.repeat(PART_BYTES_MIN), [PLAIN_ONE]);
   const pair = response?.list.events[0]?.event.kv;
   const [body] = response === undefined ? [] : bench.bodies([response]);
   expect(fragmentsOf(body ?? [])).toContain(pair);

@@ -87,7 +87,7 @@ describe.each([
     const { port } = await fixture.serve({ [METHOD]: echo });
     const connection = open(port);
     const questions = Array.from({ length: 50 }, (_unused, i) => 'x'.repeat(i * 1000));
-    const answers = questions.map((question) => connection.ask(METHOD, bytes(question), LONG_MS));
+    const answers = questions.map((question) => connection.unary(METHOD, bytes(question), LONG_MS));
     expect((await Promise.all(answers)).map(text)).toEqual(questions);
     expect(connection.isOpen).toBe(true);
   });
@@ -169,7 +169,7 @@ describe.each([
     // Another call of the same server is a round trip: what could come has come.
     for (let i = 0; i < 10; i++)
       await open(port)
-        .ask(OTHER, bytes(''), LONG_MS)
+        .unary(OTHER, bytes(''), LONG_MS)
         .catch(() => {});
     expect(messages.length).toBeLessThanOrEqual(16);
     call.resume();
@@ -190,7 +190,7 @@ describe.each([
     await heard.promise;
     call.cancel();
     await cancelled.promise;
-    expect(text(await connection.ask(OTHER, bytes('still there?'), LONG_MS))).toBe('still there?');
+    expect(text(await connection.unary(OTHER, bytes('still there?'), LONG_MS))).toBe('still there?');
   });
 
   test('a stopping server finishes open calls, and takes no more', async () => {
@@ -199,11 +199,11 @@ describe.each([
     const slow = { kind: 'unary', handler: () => (asked.resolve(), answer.promise) } as const;
     const { port, server } = await fixture.serve({ [METHOD]: slow });
     const connection = open(port);
-    const question = connection.ask(METHOD, bytes(''), LONG_MS);
+    const question = connection.unary(METHOD, bytes(''), LONG_MS);
     await asked.promise;
     const closed = server.close(LONG_MS);
     while (connection.isOpen) await new Promise(setImmediate);
-    await expect(connection.ask(METHOD, bytes(''), LONG_MS)).rejects.toThrow('takes no more calls');
+    await expect(connection.unary(METHOD, bytes(''), LONG_MS)).rejects.toThrow('takes no more calls');
     answer.resolve(bytes('done'));
     expect(text(await question)).toBe('done');
     await closed;
@@ -213,8 +213,8 @@ describe.each([
     const never = { kind: 'unary', handler: () => new Promise<never>(() => {}) } as const;
     const { port } = await fixture.serve({ [METHOD]: never });
     const connection = open(port);
-    await expect(connection.ask(OTHER, bytes(''), LONG_MS)).rejects.toThrow(/unknown method|does not implement/);
-    await expect(connection.ask(METHOD, bytes(''), 1)).rejects.toThrow('no answer in 1 ms');
+    await expect(connection.unary(OTHER, bytes(''), LONG_MS)).rejects.toThrow(/unknown method|does not implement/);
+    await expect(connection.unary(METHOD, bytes(''), 1)).rejects.toThrow('no answer in 1 ms');
     expect(connection.isOpen).toBe(true);
   });
 });
@@ -348,7 +348,7 @@ describe('silence', () => {
     expect(connection.isOpen).toBe(true);
     clock.advance(INTERVAL_MS);
     expect(connection.isOpen).toBe(false);
-    await expect(connection.ask(METHOD, bytes(''), LONG_MS)).rejects.toThrow('closed');
+    await expect(connection.unary(METHOD, bytes(''), LONG_MS)).rejects.toThrow('closed');
   });
 });
 

@@ -137,9 +137,9 @@ test('a connection without stream ids left finishes its calls', async () => {
   const { port } = await fixture.serve({ [METHOD]: unary(() => (asked.resolve(), response.promise)) });
   const closed = signal<string>();
   const connection = open(port, { firstStreamId: 2 ** 31 - 3, onClosed: closed.resolve });
-  const questions = [connection.ask(METHOD, bytes('1'), 20_000)];
+  const questions = [connection.unary(METHOD, bytes('1'), 20_000)];
   expect(connection.isOpen).toBe(true);
-  questions.push(connection.ask(METHOD, bytes('2'), 20_000));
+  questions.push(connection.unary(METHOD, bytes('2'), 20_000));
   expect(connection.isOpen).toBe(false);
   expect(() => connection.call(METHOD, NOBODY)).toThrow('all its calls');
   await asked.promise;

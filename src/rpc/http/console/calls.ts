@@ -23,7 +23,7 @@ export interface ConsoleCallsOptions extends JsonCallOptions {
   /** The JSON gateway, by path. */
   readonly gateway: ReadonlyMap<string, ExchangeHandler>;
   /** The calls beside the gateway's, by name. */
-  readonly answers: ReadonlyMap<string, JsonHandler>;
+  readonly jsonHandlers: ReadonlyMap<string, JsonHandler>;
 }
 
 const READS = [
@@ -39,12 +39,12 @@ const READS = [
 const WRITES = ['v3/kv/txn'];
 
 export function consoleCalls(options: ConsoleCallsOptions): ReadonlyMap<string, ExchangeHandler> {
-  const { answers, gateway, isReadOnly } = options;
+  const { jsonHandlers, gateway, isReadOnly } = options;
   const calls = new Map<string, ExchangeHandler>();
   for (const name of isReadOnly ? READS : [...READS, ...WRITES]) {
     const handler = gateway.get(`/${name}`);
     if (handler !== undefined) calls.set(name, handler);
   }
-  for (const [name, answer] of answers) calls.set(name, jsonCall(options, answer));
+  for (const [name, jsonHandler] of jsonHandlers) calls.set(name, jsonCall(options, jsonHandler));
   return calls;
 }

@@ -56,9 +56,17 @@ export function followersOf({ replicas }: MemberReport): readonly Fields[] {
   return replicas.map(({ introduction, revision }) => {
     const { id, name, version, release, clientUrls } = fieldsIn(introduction);
     const urls = Array.isArray(clientUrls) ? clientUrls.filter((url) => typeof url === 'string') : [];
-    const places = { peerUrls: [], clientUrls: urls };
+    const addresses = { peerUrls: [], clientUrls: urls };
     const follows = { version: textOf(version), release: textOf(release), revision };
-    return { id: textOf(id), name: textOf(name), role: 'replica', ...places, alarms: [], isReachable: true, follows };
+    return {
+      id: textOf(id),
+      name: textOf(name),
+      role: 'replica',
+      ...addresses,
+      alarms: [],
+      isReachable: true,
+      follows,
+    };
   });
 }
 

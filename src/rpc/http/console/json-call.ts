@@ -14,7 +14,7 @@ import {
 } from '../../../wire/index.ts';
 import type { Callers } from '../../auth/callers.ts';
 import { errorBody, httpStatusOf } from '../gateway/http-status.ts';
-import { answer } from './response.ts';
+import { respond } from './response.ts';
 
 const REQUEST_BYTES_MAX: number = 64 * 1024;
 
@@ -45,11 +45,11 @@ export function jsonCall({ callers, clock, onError }: JsonCallOptions, handler: 
   };
   return (exchange) => {
     serve(exchange).then(
-      (text) => answer(exchange, 200, JSON_TYPE, text),
+      (text) => respond(exchange, 200, JSON_TYPE, text),
       (error: unknown) => {
         const status = callStatusOf(error);
         if (status === undefined) onError(exchange.path, error);
-        answer(exchange, httpStatusOf(status ?? INTERNAL), JSON_TYPE, errorBody(status ?? INTERNAL));
+        respond(exchange, httpStatusOf(status ?? INTERNAL), JSON_TYPE, errorBody(status ?? INTERNAL));
       },
     );
   };

@@ -15,7 +15,7 @@ const CHILDREN_MAX = 100;
 
 export const prefixOf = (fields: Fields): Key => textOf(fields, 'prefix');
 
-export function childrenAsked(firstOf: FirstKeys, fields: Fields, clock: Clock): Promise<Children> {
+export function requestedChildren(firstOf: FirstKeys, fields: Fields, clock: Clock): Promise<Children> {
   const page = {
     prefix: prefixOf(fields),
     from: textOf(fields, 'from'),

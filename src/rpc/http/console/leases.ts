@@ -32,7 +32,7 @@ export async function leasesSeenBy(
   // Only the leader knows what is left of a lease.
   const isLed = member.status().leader !== 0n;
   const leases = await Promise.all(
-    pageOf(all, leasesAsked(fields)).map(async (one) => {
+    pageOf(all, leasePageOf(fields)).map(async (one) => {
       const keys = member.leases.keysOf(one);
       const time = isLed ? await member.leases.timeOf(one) : undefined;
       const { ttl, grantedTtl } = time ?? {};
@@ -43,20 +43,20 @@ export async function leasesSeenBy(
 }
 
 /** A page of the leases, or the one with this id. */
-export interface LeasesAsked {
+export interface LeasePage {
   readonly id: bigint | undefined;
   readonly from: number;
   readonly limit: number;
 }
 
-export function leasesAsked({ id, offset }: Fields): LeasesAsked {
+export function leasePageOf({ id, offset }: Fields): LeasePage {
   const from = Math.max(Math.trunc(Number(offset)) || 0, 0);
   // No lease has the id 0.
   const one = typeof id === 'string' && /^-?\d{1,19}$/.test(id) ? BigInt.asIntN(64, BigInt(id)) : 0n;
   return { id: typeof id === 'string' ? one : undefined, from, limit: LEASES_MAX };
 }
 
-function pageOf(all: LeaseAccess['here'], { id, from, limit }: LeasesAsked): readonly bigint[] {
+function pageOf(all: LeaseAccess['here'], { id, from, limit }: LeasePage): readonly bigint[] {
   if (id !== undefined) return all.exists(id) ? [id] : [];
   const ids: bigint[] = [];
   for (const lease of all.after(from)) if (ids.push(lease.id) === limit) break;

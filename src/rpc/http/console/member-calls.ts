@@ -13,7 +13,7 @@ import type { Callers } from '../../auth/callers.ts';
 import { firstKeysIn, rangeOfPrefix } from './children.ts';
 import { clusterAsSeen } from './cluster.ts';
 import { type Fields, fieldsIn, type JsonHandler } from './json-call.ts';
-import { childrenAsked, prefixOf } from './key-request.ts';
+import { prefixOf, requestedChildren } from './key-request.ts';
 import { leasesSeenBy } from './leases.ts';
 
 export interface MemberConsoleOptions {
@@ -48,13 +48,13 @@ export function callsAsMethods(
   responses: ReadonlyMap<string, JsonHandler>,
 ): Methods {
   return new Map(
-    Array.from(responses, ([name, answer]): [string, Method] => [
+    Array.from(responses, ([name, jsonHandler]): [string, Method] => [
       methodFor(name),
       {
         kind: 'unary',
         handler: async (request, call) => {
           await callers.identify(call, false);
-          return Buffer.from(JSON.stringify(await answer(fieldsIn(Buffer.from(request).toString('utf8')), call)));
+          return Buffer.from(JSON.stringify(await jsonHandler(fieldsIn(Buffer.from(request).toString('utf8')), call)));
         },
       },
     ]),
@@ -82,7 +82,7 @@ async function childrenSeenBy(
   caller: Caller,
 ): Promise<unknown> {
   member.auth.check(caller, 'read', rangeOfPrefix(prefixOf(fields)));
-  const found = await childrenAsked(firstKeysIn(member), fields, clock);
+  const found = await requestedChildren(firstKeysIn(member), fields, clock);
   member.auth.checkUnmoved(caller);
   return found;
 }

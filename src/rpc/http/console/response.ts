@@ -24,7 +24,7 @@ const HEADERS: Readonly<Record<string, string>> = {
   'X-Frame-Options': 'DENY',
 };
 
-export function answer(
+export function respond(
   exchange: HttpExchange,
   status: number,
   headers: Readonly<Record<string, string>>,
@@ -44,6 +44,6 @@ export interface Rejection {
   readonly reason: string;
 }
 
-export function refuse(exchange: HttpExchange, { status, reason }: Rejection): void {
-  answer(exchange, status, { 'Content-Type': 'text/plain; charset=utf-8' }, `${reason}\n`);
+export function respondRejected(exchange: HttpExchange, { status, reason }: Rejection): void {
+  respond(exchange, status, { 'Content-Type': 'text/plain; charset=utf-8' }, `${reason}\n`);
 }

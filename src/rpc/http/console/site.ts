@@ -9,7 +9,7 @@
 import { WATCHRAFT_VERSION } from '../../../base/index.ts';
 import type { ExchangeHandler, HttpExchange } from '../../../wire/index.ts';
 import { ConsoleFiles } from './files.ts';
-import { answer, refuse } from './response.ts';
+import { respond, respondRejected } from './response.ts';
 import { rejectionOfCall, rejectionOfName } from './visitor.ts';
 
 export interface ConsoleSiteOptions {
@@ -31,14 +31,17 @@ export function consoleSite(options: ConsoleSiteOptions): (path: string) => Exch
   const page: ExchangeHandler = (exchange) => {
     servePage(exchange, files, options.hosts).catch((error: unknown) => {
       options.onError(exchange.path, error);
-      refuse(exchange, { status: 500, reason: 'The console could not be read from the disk; the log says why.' });
+      respondRejected(exchange, {
+        status: 500,
+        reason: 'The console could not be read from the disk; the log says why.',
+      });
     });
   };
   const call: ExchangeHandler = (exchange) => {
     const handler = options.calls.get(exchange.path.slice(CALLS.length));
     const rejection = rejectionOfCall(exchange, options.hosts);
-    if (rejection !== undefined) refuse(exchange, rejection);
-    else if (handler === undefined) refuse(exchange, { status: 404, reason: 'The console has no such call.' });
+    if (rejection !== undefined) respondRejected(exchange, rejection);
+    else if (handler === undefined) respondRejected(exchange, { status: 404, reason: 'The console has no such call.' });
     else handler(exchange);
   };
   return (path) => {
@@ -51,20 +54,21 @@ export function consoleSite(options: ConsoleSiteOptions): (path: string) => Exch
 const greet: ExchangeHandler = (exchange) => {
   if (exchange.header('accept')?.includes('text/html') === true) return redirect(exchange);
   const text = `watchraft ${WATCHRAFT_VERSION}: a key-value store, wire-compatible with etcd v3. In a browser: /console/\n`;
-  return answer(exchange, 200, { 'Content-Type': 'text/plain; charset=utf-8' }, text);
+  return respond(exchange, 200, { 'Content-Type': 'text/plain; charset=utf-8' }, text);
 };
 
 async function servePage(exchange: HttpExchange, files: ConsoleFiles, hosts: ReadonlySet<string>): Promise<void> {
   const { method, path } = exchange;
-  if (method !== 'GET' && method !== 'HEAD') return refuse(exchange, { status: 405, reason: 'Method Not Allowed' });
+  if (method !== 'GET' && method !== 'HEAD')
+    return respondRejected(exchange, { status: 405, reason: 'Method Not Allowed' });
   const rejection = rejectionOfName(exchange, hosts);
-  if (rejection !== undefined) return refuse(exchange, rejection);
+  if (rejection !== undefined) return respondRejected(exchange, rejection);
   if (path === '/console') return redirect(exchange);
   const file = await files.find(path.slice(PAGES.length) || 'index.html', exchange);
-  if (file === undefined) return refuse(exchange, { status: 404, reason: 'The console has no such page.' });
-  return answer(exchange, 200, file.headers, file.body);
+  if (file === undefined) return respondRejected(exchange, { status: 404, reason: 'The console has no such page.' });
+  return respond(exchange, 200, file.headers, file.body);
 }
 
 function redirect(exchange: HttpExchange): void {
-  answer(exchange, 302, { Location: PAGES }, '');
+  respond(exchange, 302, { Location: PAGES }, '');
 }

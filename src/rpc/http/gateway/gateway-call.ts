@@ -243,8 +243,8 @@ export class GatewayCall implements CallContext, DuplexStream {
     const slices = new Slices(this.#clock);
     await this.#sendText(before);
     for await (const part of parts) {
-      for (const piece of fragmentsOf(part)) {
-        for (const text of json.push(piece)) {
+      for (const fragment of fragmentsOf(part)) {
+        for (const text of json.push(fragment)) {
           await this.#sendText(text);
           if (!this.isOpen) return;
           if (slices.isOver) await slices.next();
