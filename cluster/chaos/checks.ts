@@ -49,7 +49,7 @@ export async function settleAndCheck(
   ];
 }
 
-/** The hash of each member's store at a revision, asked of the member itself. */
+/** The hash of each member's store at a revision, requested from the member itself. */
 async function hashesOf(cluster: LocalCluster, revision: number): Promise<ReadonlyMap<string, number | string>> {
   const hashes = new Map<string, number | string>();
   for (const [i, { name }] of cluster.members.entries()) {

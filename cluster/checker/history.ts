@@ -1,6 +1,6 @@
 /**
  * The operations of the clients and their responses, as data for the checkers. Every put has a unique value, so each
- * read tells which write it saw.
+ * read shows which write it saw.
  *
  *     outcome    ok        it succeeded; `revision` is from the response
  *                failed    it certainly had no effect, and never will
@@ -71,7 +71,7 @@ export interface Gap {
   readonly to: number;
 }
 
-/** The previous pair in an event; 0 if there was none. */
+/** The previous key-value in an event; 0 if there was none. */
 export interface Previous {
   readonly revision: number;
   readonly key: string;

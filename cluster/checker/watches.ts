@@ -14,7 +14,7 @@ import { type Check, check } from './check.ts';
 import type { LoggedEvent, WatcherHistory } from './history.ts';
 import { markOf, type RevisionLog } from './revision-log.ts';
 
-/** `through`: the newest revision of the run. `compactedThrough`: the newest that anyone asked to be compacted. */
+/** `through`: the newest revision of the run. `compactedThrough`: the newest for which a compaction was requested. */
 export function checkWatches(
   watchers: readonly WatcherHistory[],
   log: RevisionLog,

@@ -10,7 +10,7 @@
  *
  *     go through calls and returns in order of time:
  *       a call whose operation is possible in this state: take it (remove its call and return), restart at the front
- *       a return: its operation should have been taken, so the last choice was wrong: undo it, and go on after it
+ *       a return: its operation should have been taken, so the last choice was wrong: undo it, and continue after it
  *
  * The same set of taken operations with the same state is not searched twice. An operation without a response has no
  * return: it may be taken at any time after its call, or never.

@@ -6,7 +6,7 @@
  *     load       every package is put                          <- the watchers follow, some of them slowly
  *     join       the other watchers start and read history from revision 1
  *     change     a third of the packages is updated, a third is deleted
- *     load again every package is put; half-way the server is killed and restarted, and the load goes on
+ *     load again every package is put; half-way the server is killed and restarted, and the load continues
  *     catch up   waits until every watcher has received what the history has for it
  *     check
  *
@@ -156,7 +156,7 @@ export class Demo {
   async #loadAndKill(client: Client, first: ServerProcess, dataDir: string): Promise<ServerProcess> {
     const half = Math.floor(this.#stanzas / 2);
     const lost: Write[] = [];
-    // Asked shortly before, so that the kill itself waits for nothing.
+    // Requested shortly before, so that the kill itself waits for nothing.
     let delayRequest: Promise<void> | undefined;
     let restarting: Promise<ServerProcess> | undefined;
     const restart = async (): Promise<ServerProcess> => {

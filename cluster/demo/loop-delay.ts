@@ -9,7 +9,7 @@ const REQUEST_WITHIN_MS = 5_000;
 export interface LoopDelay {
   /** An upper bound of the longest hold, in seconds; Infinity if it was above the highest bucket. */
   readonly atMostSeconds: number;
-  /** The number of delays above 10 ms, and of all. */
+  /** The number of event-loop pauses above 10 ms, and of all. */
   readonly above: number;
   readonly all: number;
 }

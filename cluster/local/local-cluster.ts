@@ -75,7 +75,7 @@ const LIST_FILE = 'cluster.json';
 const LOOK_EVERY_MS = 100;
 const READY_WITHIN_MS = 120_000;
 const CHANGE_WITHIN_MS = 30_000;
-/** The emptied member may have to wait until others start and tell it. */
+/** The emptied member may have to wait until others start and respond. */
 const REJECTED_WITHIN_MS = 120_000;
 
 export class LocalCluster {

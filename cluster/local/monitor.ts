@@ -1,5 +1,5 @@
 /**
- * Asks the members for their state: Maintenance Status, which a member serves without asking the others, and the
+ * Polls the members for their state: Maintenance Status, which a member serves without asking the others, and the
  * gauges of /metrics. A member that does not respond in time is silent, and its earlier state is not repeated.
  */
 

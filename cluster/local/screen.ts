@@ -24,7 +24,7 @@ export interface Output {
 /** The latest notes stay on the screen, as far as there is space. */
 const NOTES_MAX = 8;
 
-/** For a terminal that does not tell its width. */
+/** For a terminal that does not report its width. */
 const COLUMNS_DEFAULT = 80;
 const ROWS_DEFAULT = 24;
 

@@ -1,5 +1,5 @@
 /**
- * A server in a process of its own. It is started directly, so that signals reach its pid; it is asked until it
+ * A server in a process of its own. It is started directly, so that signals reach its pid; it is polled until it
  * responds; and it ends by a signal. Any server with etcd's flags will do.
  */
 

@@ -77,7 +77,7 @@ export class LinkProxy {
     const behind = connect({ ...this.#target, allowHalfOpen: true, noDelay: true });
     this.#keep(behind);
     // Bytes that arrive before the connection to the member is made wait in the pipe. If it cannot be made, the other
-    // pipe tells the opener.
+    // pipe notifies the opener.
     route.forth.listen(new Pipe(opened, behind, route.forth));
     route.back.listen(new Pipe(behind, opened, route.back));
     opened.resume();

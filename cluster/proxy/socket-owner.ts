@@ -1,11 +1,11 @@
 /**
- * Finds the process that opened a connection from this machine, by what Linux tells:
+ * Finds the process that opened a connection from this machine, by what Linux reports:
  *
  *     /proc/net/tcp            local 127.0.0.1:41234  remote 127.0.0.1:2380  inode 5512         the opener's end
  *     /proc/4711/fd/17      -> socket:[5512]                                                    so it is process 4711
  *
- * All members call a member by the same URL, because ids are derived from URLs, so the port does not tell the caller.
- * And etcd's flags cannot choose the address from which a server calls. This way needs nothing of the server.
+ * All members call a member by the same URL, because ids are derived from URLs, so the port does not identify the
+ * caller. And etcd's flags cannot choose the address from which a server calls. This way needs nothing of the server.
  */
 
 import { readdir, readFile, readlink } from 'node:fs/promises';

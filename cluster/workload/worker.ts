@@ -139,7 +139,7 @@ export class Worker {
     });
   }
 
-  /** Makes the call, and records it with its response or with what its error tells. */
+  /** Makes the call, and records it with its response or with what its error implies. */
   async #do(invoked: Unfinished<Operation>, call: (client: Client) => Promise<CallResult>): Promise<void> {
     const client = present(this.#options.clients[this.#member], 'the client of a member');
     const invokedAt = performance.now();

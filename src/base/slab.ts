@@ -2,7 +2,7 @@
  * Memory for small things that are made one after the other and forgotten at about the same time. They are cut from one
  * chunk, because separate chunks cost more than filling them, and more again when they are collected.
  *
- *     slab  |pair  |pair    |pair|pair     |....free....|
+ *     slab  |kv    |kv      |kv  |kv       |....free....|
  *
  * A reference to one of them keeps the whole slab.
  */

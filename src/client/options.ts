@@ -1,6 +1,6 @@
 /**
  * Finds options that a call does not have. Programs in JavaScript have no compiler that finds a typo, and an ignored
- * option could delete one key in place of many, or wait for ever.
+ * option could delete one key instead of many, or wait for ever.
  *
  *     client.get('a/', { prefx: true })        TypeError: get has no option 'prefx': did you mean 'prefix'?
  *     client.lock('a', { deadlineMs: 5 })      a warning: lock has no option 'deadlineMs', only ttl, timeoutMs, signal

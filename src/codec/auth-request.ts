@@ -67,7 +67,7 @@ function permissionOf({ permType, key, range_end }: authpb.Permission.$Propertie
   };
 }
 
-/** For the answer to RoleGet. */
+/** For the response to RoleGet. */
 export function permissionFields({ type, key, rangeEnd }: Permission): object {
   return { permType: PERMISSION_TYPES.indexOf(type), key: bytesOf(key), range_end: bytesOf(rangeEnd) };
 }

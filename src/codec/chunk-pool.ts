@@ -1,7 +1,7 @@
 /**
  * A pool of memory chunks for large responses. They are reused once the response is sent.
  *
- *     takeChunk -> a response is written -> its pieces go to a socket -> returnChunks -> takeChunk ...
+ *     takeChunk -> a response is written -> its parts go to a socket -> returnChunks -> takeChunk ...
  *
  * Without the pool, the garbage collector returns chunks to the system in bulk, and the system must find and clear
  * pages for each new one. That was a quarter of the cost of a range of a thousand keys. The chunks of a response that

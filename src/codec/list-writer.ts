@@ -2,7 +2,7 @@
  * Writes the long lists of a response, front to back, into chunks of the pool. Each value is copied once.
  *
  * What surrounds the lists (header, counts, the lengths of nested messages) is known only afterwards. The writer leaves
- * a gap for each such frame, and the frames are put in when the pieces are taken:
+ * a gap for each such frame, and the frames are put in when the parts are taken:
  *
  *     written     gap  kv kv kv  gap  kv kv  gap
  *     taken       f0   kv kv kv  f1   kv kv  f2
@@ -25,14 +25,14 @@ export class ListWriter {
   /** The bytes of all lists so far, whether they are kept or not. */
   bytes = 0;
   #buffer: Bytes = EMPTY_BYTES;
-  /** The open piece of the buffer. */
+  /** The open part of the buffer. */
   #from = 0;
   #at = 0;
-  /** Closed pieces and gaps, and how many of them have been taken. */
+  /** Closed parts and gaps, and how many of them have been taken. */
   #parts: Bytes[] = [];
   #taken = 0;
   #gapsTaken = 0;
-  /** The full chunks, each with the number of pieces up to its last one. */
+  /** The full chunks, each with the number of parts up to its last one. */
   #chunks: { readonly chunk: Bytes; readonly parts: number }[] = [];
   #chunksTaken = 0;
   #isCounting = false;
@@ -65,7 +65,7 @@ export class ListWriter {
     this.#parts.push(GAP);
   }
 
-  /** Nothing more is added: the last chunk is taken with its pieces. */
+  /** Nothing more is added: the last chunk is taken with its parts. */
   end(): void {
     this.#closeBuffer();
   }
@@ -73,7 +73,7 @@ export class ListWriter {
   /** Frees all that has not been taken. From here on it only counts bytes. */
   discard(): void {
     this.#closeBuffer();
-    // The receiver may still have an earlier piece of the first chunk. That one is left to the garbage collector.
+    // The receiver may still have an earlier part of the first chunk. That one is left to the garbage collector.
     const unused = this.#chunks.slice(this.#taken > 0 ? this.#chunksTaken + 1 : 0);
     returnChunks(unused.map(({ chunk }) => chunk));
     this.#chunks = [];
@@ -81,13 +81,13 @@ export class ListWriter {
     this.#isCounting = true;
   }
 
-  /** Whether there are pieces to take. */
+  /** Whether there are parts to take. */
   get hasParts(): boolean {
     return this.#taken < this.#parts.length;
   }
 
   /**
-   * Takes the next closed pieces, until they have `bytesMax` bytes or none is left. `frames` has all frames of the
+   * Takes the next closed parts, until they have `bytesMax` bytes or none is left. `frames` has all frames of the
    * message. The receiver returns the chunks to the pool.
    */
   take(frames: readonly Bytes[], bytesMax: number = Number.POSITIVE_INFINITY): Fragments {

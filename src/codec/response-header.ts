@@ -1,4 +1,4 @@
-/** etcdserverpb.ResponseHeader, field 1 of nearly every answer: the member, and its store's revision. */
+/** etcdserverpb.ResponseHeader, field 1 of nearly every response: the member, and its store's revision. */
 
 import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
 import { joined, ProtoWriter } from './proto-writer.ts';
@@ -33,7 +33,7 @@ function encodedIds({ clusterId, memberId }: ResponseHeader): Bytes {
 }
 
 /**
- * An answer with nothing but a header, in one piece and without intermediate objects. Every write is answered with it.
+ * A response with nothing but a header, in one buffer and without intermediate objects. Every write gets one.
  */
 export function encodeHeader(header: ResponseHeader): Bytes {
   const { revision, term } = header;

@@ -18,7 +18,7 @@
  *
  *     offset          its own offset in the file
  *     synced offset   everything before this offset was on disk when the seal was written
- *     segment tag     tells it from stale seals, and from look-alikes in users' data
+ *     segment tag     distinguishes it from stale seals, and from look-alikes in users' data
  *     next sequence   only in the last seal of a file that has a successor
  *
  * Seals of format 1 have no synced offset and no segment tag.

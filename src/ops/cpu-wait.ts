@@ -1,7 +1,7 @@
 /**
  * How long this thread was ready to run and had no core, from Linux's /proc/thread-self/schedstat:
  *
- *     9120403112 3008117 1182        nanoseconds on a processor, nanoseconds waited for one, times it ran
+ *     9120403112 3008117 1182        nanoseconds on a CPU, nanoseconds waited for one, times it ran
  */
 
 import { openSync, readSync } from 'node:fs';

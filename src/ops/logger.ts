@@ -212,7 +212,7 @@ function openOutput(name: string, rotation: LogRotation | undefined, wall: () =>
       try {
         if (file?.rotateIfFull(Buffer.byteLength(text)) === true) stream.reopen();
       } catch (error) {
-        // The new file could not be opened: the old one goes on.
+        // The new file could not be opened: the old one stays in use.
         complain(error);
       }
       stream.write(text);

@@ -1,5 +1,5 @@
 /**
- * Asks other members for the list of members. A joining member learns their ids and its own from it. A member of a new
+ * Fetches the member list from other members. A joining member learns their ids and its own from it. A member of a new
  * cluster learns whether the cluster has already begun.
  */
 

@@ -1,4 +1,4 @@
-/** Asks another member for its whole state, for a member that has lost its store and still has its log. */
+/** Fetches another member's whole state, for a member that has lost its store and still has its log. */
 
 import { type Bytes, type Clock, Status } from '../base/index.ts';
 import { decodeSnapshotChunk, encodePeerFrame, type PeerHello } from '../codec/index.ts';

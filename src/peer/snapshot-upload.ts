@@ -1,6 +1,7 @@
 /**
- * Sends a snapshot to a peer, on a connection of its own: hello and message, the state in chunks at the peer's pace,
- * then the checksum. The peer's response confirms that it has everything.
+ * The leader's side of snapshot installation. Sends a snapshot to a peer, on a connection of its own: hello and
+ * message, the state in chunks at the peer's pace, then the checksum. The peer's response confirms that it has
+ * everything.
  *
  *     -> hello, installSnapshot      <- (FailedPrecondition, ResourceExhausted: not wanted; at any time)
  *     -> data -> data -> data

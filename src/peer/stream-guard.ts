@@ -56,7 +56,7 @@ export class StreamGuard {
   }
 
   /**
-   * Checks that the peer was not removed from the cluster. Returns false if it has told the peer so and ended the
+   * Checks that the peer was not removed from the cluster. Returns false if it has notified the peer and ended the
    * stream.
    */
   isMember(): boolean {

@@ -2,14 +2,14 @@
  * Frames that are sent and not acknowledged. An acknowledgement costs as much as a frame, so few frames request one. It
  * counts for all frames before it too:
  *
- *     quiet quiet quiet asks quiet quiet ...      the fourth is acknowledged: credit for four
+ *     quiet quiet quiet ACK? quiet quiet ...      the fourth is acknowledged: credit for four
  *
- * A frame asks if, since the last frame that did,
+ * A frame requests one if, since the last frame that did,
  *
  * - ACK_REQUEST_SHARE of a lane's credit has been used, so that new credit comes while there is some left; or
  * - ACK_REQUEST_MS have passed, to notice a peer that is gone and to measure the round trip.
  *
- * A frame without messages always asks: it is sent for that alone.
+ * A frame without messages always requests one: it is sent for that alone.
  */
 
 import { ACK_REQUEST_MS, ACK_REQUEST_SHARE, BULK_UNACKED_BYTES_MAX, URGENT_UNACKED_BYTES_MAX } from './limits.ts';
@@ -29,20 +29,20 @@ interface UnackedFrame {
 
 export class UnackedFrames {
   /** Oldest first. */
-  #access: UnackedFrame[] = [];
+  #pending: UnackedFrame[] = [];
   #ackRequestedAt = 0;
-  /** The cost of the quiet frames after the last one that asked. */
+  /** The cost of the quiet frames after the last request for an acknowledgement. */
   #urgent = 0;
   #bulk = 0;
 
-  /** When a frame last asked. */
+  /** When an acknowledgement was last requested. */
   get ackRequestedAt(): number {
     return this.#ackRequestedAt;
   }
 
   /** Since when an acknowledgement is pending; undefined if none is. */
   get owedSince(): number | undefined {
-    return this.#access[0]?.sentAt;
+    return this.#pending[0]?.sentAt;
   }
 
   /** Adds a frame that is about to be sent. Returns whether it must request an acknowledgement. */
@@ -55,7 +55,7 @@ export class UnackedFrames {
       this.#bulk >= ACK_REQUEST_SHARE * BULK_UNACKED_BYTES_MAX ||
       now - this.#ackRequestedAt >= ACK_REQUEST_MS;
     if (!requestsAck) return false;
-    this.#access.push({ number, sentAt: now, cost: { urgent: this.#urgent, bulk: this.#bulk } });
+    this.#pending.push({ number, sentAt: now, cost: { urgent: this.#urgent, bulk: this.#bulk } });
     this.#ackRequestedAt = now;
     this.#urgent = 0;
     this.#bulk = 0;
@@ -70,17 +70,17 @@ export class UnackedFrames {
     let urgent = 0;
     let bulk = 0;
     let sentAt: number | undefined;
-    while (this.#access[0] !== undefined && this.#access[0].number <= number) {
-      ({ sentAt } = this.#access[0]);
-      urgent += this.#access[0].cost.urgent;
-      bulk += this.#access[0].cost.bulk;
-      this.#access.shift();
+    while (this.#pending[0] !== undefined && this.#pending[0].number <= number) {
+      ({ sentAt } = this.#pending[0]);
+      urgent += this.#pending[0].cost.urgent;
+      bulk += this.#pending[0].cost.bulk;
+      this.#pending.shift();
     }
     return sentAt === undefined ? undefined : { cost: { urgent, bulk }, sentAt };
   }
 
   clear(): void {
-    this.#access = [];
+    this.#pending = [];
     this.#urgent = 0;
     this.#bulk = 0;
   }

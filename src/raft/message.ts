@@ -125,7 +125,7 @@ export interface ReadIndex {
   readonly requestId: RequestId;
 }
 
-/** Once the receiver has applied `index`, it may serve the read. Undefined: rejected, ask again. */
+/** Once the receiver has applied `index`, it may serve the read. Undefined: rejected; retry. */
 export interface ReadIndexResponse {
   readonly kind: 'readIndexResponse';
   readonly requestId: RequestId;

@@ -37,7 +37,7 @@ export function propose(state: RaftState, proposals: readonly Proposal[]): Propo
 /**
  * A member has forwarded proposals to the leader of its term. They are not forwarded again: a member that is not this
  * leader rejects them, even if it leads a later term. So a proposal that was sent in a term is in the log in that term
- * or never, and its sender can tell when it is lost.
+ * or never, and its sender can detect when it is lost.
  */
 export function onPropose(state: RaftState, message: MessageOf<'propose'>): void {
   const { standing, term } = state;

@@ -1,6 +1,6 @@
 /**
- * Reads without log entries (thesis 6.4). The leader notes its commit index and confirms by a round of heartbeats that
- * it still leads. Then the read may be served on any member that has applied this index.
+ * ReadIndex: linearizable reads without log entries (thesis 6.4). The leader notes its commit index and confirms by a
+ * round of heartbeats that it still leads. Then the read may be served on any member that has applied this index.
  *
  * One round serves every waiting read. Rounds are numbered. Each heartbeat has the newest number, and each response
  * repeats it:
@@ -17,7 +17,7 @@ import type { MemberId } from './member-id.ts';
 import type { RequestId } from './message.ts';
 import { quorumIndex, type Voters } from './quorum.ts';
 
-/** The member that has asked: this one, or another one that has forwarded the read. */
+/** The requester: this one, or another one that has forwarded the read. */
 export interface WaitingRead {
   readonly from: MemberId;
   readonly requestId: RequestId;

@@ -70,7 +70,7 @@ export interface SoftState {
   readonly leader: MemberId | undefined;
 }
 
-/** A read that may be served once `index` is applied. Undefined: rejected; ask again. */
+/** A read that may be served once `index` is applied. Undefined: rejected; retry. */
 export interface ReadOutcome {
   readonly requestId: RequestId;
   readonly index: number | undefined;

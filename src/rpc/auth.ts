@@ -121,7 +121,7 @@ class AuthService {
     const { name, password } = decoded;
     const by = this.#options.callers.of(call);
     this.#member.auth.checkAdmin(by);
-    // With neither a password nor a hash, the user can sign in by certificate only.
+    // With neither a password nor a hash, the user can authenticate by certificate only.
     const passwordHash = !password ? (givenHash(decoded) ?? '') : await this.#options.passwords.hash(password);
     return await this.#change({
       kind: 'authUserChangePassword',
@@ -236,7 +236,7 @@ function checkLength(name: string): void {
 
 const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z0-9]{53}$/;
 
-/** The hash that a request has in place of a password. Throws RequestError if it is no bcrypt hash in base64. */
+/** The hash that a request has instead of a password. Throws RequestError if it is no bcrypt hash in base64. */
 function givenHash({ password, hashedPassword }: pb.IAuthUserChangePasswordRequest): string | undefined {
   if (password || !hashedPassword) return undefined;
   const hash = Buffer.from(hashedPassword, 'base64').toString('latin1').trimEnd();

@@ -165,7 +165,7 @@ export class TlsAcceptor {
     else socket.destroy();
   }
 
-  /** When the client is gone, its socket has no addresses. Then the socket below tells which connection it was. */
+  /** When the client is gone, its socket has no addresses. Then the socket below shows which connection it was. */
   #connectionBelow(socket: TLSSocket): string {
     const connection = connectionOf(socket);
     if (this.#waiting.has(connection)) return connection;

@@ -25,7 +25,7 @@ function caCertificatesIn(path: string | undefined): readonly X509Certificate[] 
   try {
     return path === undefined ? [] : certificatesIn(readFileSync(path));
   } catch {
-    // Node goes on without such a file, too.
+    // Node ignores such a file, too.
     return [];
   }
 }

@@ -39,7 +39,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Milliseconds for the call with all its attempts. Then it rejects with the code `deadlineExceeded`. */
   readonly deadlineMs?: number | undefined;
-  /** An auth token for this call in place of the client's; '' for none. */
+  /** An auth token for this call instead of the client's; '' for none. */
   readonly token?: string | undefined;
 }
 

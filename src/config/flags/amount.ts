@@ -34,7 +34,7 @@ export function bytesOf(text: string): number | undefined {
   return binary ? Number(amount) * 1024 ** (UNITS.indexOf(unit.toLowerCase()) + 1) : undefined;
 }
 
-/** What to write in place of 8GB. */
+/** What to write instead of 8GB. */
 export function sizeHint(text: string): string {
   const { amount, unit = '' } = SIZE.exec(text)?.groups ?? {};
   if (amount === undefined) return '';

@@ -1,6 +1,6 @@
 /**
- * Replaces this member's state by another member's, when the entries that it lacks are gone from the log (thesis
- * section 5):
+ * Snapshot installation. Replaces this member's state by another member's, when the entries that it lacks are gone from
+ * the log (thesis section 5):
  *
  *     chunks arrive     written beside the store, checked, opened, indexed; the old state is served meanwhile
  *     Raft is notified  it may reject if the log has caught up meanwhile; then the new state is discarded

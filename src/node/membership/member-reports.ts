@@ -4,7 +4,7 @@
  *     collect --> this member's own numbers
  *             --> 'report' to each other member, at the same time  --> its numbers, or no response in time: unreachable
  *
- * Members are asked only while somebody looks. Callers at the same time share the responses.
+ * Members are polled only while a console is open. Concurrent callers share the responses.
  */
 
 import { type Clock, SERVER_VERSION, WATCHRAFT_VERSION } from '../../base/index.ts';

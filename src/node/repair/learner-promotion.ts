@@ -3,7 +3,7 @@
  * replace a voter with --auto-rejoin. Only the leader does so.
  *
  * Once per election timeout it requests each learner's applied index. A learner keeps up if it has applied what was
- * committed at the check before. A response also proves that it is alive, which its place in the log does not.
+ * committed at the check before. A response also proves that it is alive, which its match index does not.
  *
  *     committed   100   180   260   340   420
  *     applied      20    90   250   335   415

@@ -11,7 +11,7 @@ export type Repair = 'rejoin' | 'promote' | 'space' | 'defragment';
 
 /** Events that are kept for each action, so that frequent compactions do not push out a rejoin. */
 const EVENTS_PER_ACTION_MAX = 5;
-/** A repair counts as blocked for this long after its last attempt. A candidate that gives up tells nobody. */
+/** A repair counts as blocked for this long after its last attempt. A candidate that gives up does not report that. */
 const BLOCKED_MS = 15_000;
 
 export interface RepairStatus {

@@ -51,7 +51,7 @@ export async function checkHistory(options: HistoryCheckOptions, theirs: Upstrea
   if (!isSame) throw new OtherHistoryError(`revision ${main} of the upstream is another one than what was copied`);
 }
 
-/** Puts the digest into the open batch, in place of the previous one. */
+/** Puts the digest into the open batch, replacing the previous one. */
 export function saveDigest(backend: DurableBackend, revision: UpstreamRevision): void {
   backend.putState(DIGEST_STATE, encodeJson([revision.main, digestOfAll(revision)]));
 }

@@ -72,7 +72,7 @@ export class JwtTokens {
 
   /**
    * Rejects if nobody could use tokens with these keys: one is too short, or of another curve than the sign method's,
-   * or the two are no pair.
+   * or the two keys do not match.
    */
   async check(): Promise<void> {
     const isChecked = await this.verify(this.canSign ? await this.sign('root', 0) : this.#forged());

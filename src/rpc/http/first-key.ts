@@ -1,7 +1,7 @@
 import type { KeyRange } from '../../base/index.ts';
 import type { RangeOperation } from '../../mvcc/index.ts';
 
-/** Asks this member's own store for the first key of a range, without its value. */
+/** Reads the first key of a range from this member's own store, without its value. */
 export function firstKeyOf(range: KeyRange): RangeOperation {
   return {
     kind: 'range',

@@ -1,11 +1,11 @@
 /**
- * /health, /livez and /readyz: what orchestrators ask before they send clients here, or kill this process.
+ * /health, /livez and /readyz: what orchestrators probe before they send clients here, or kill this process.
  *
  *     /health   {"health":"true","reason":""}, or 503 {"health":"false","reason":"ALARM NOSPACE"}
- *               ?serializable=true asks about this member alone
+ *               ?serializable=true checks this member alone
  *               ?exclude=NOSPACE overlooks that alarm, and a full disk
  *     /livez    is the process of any use?           ok, or 503 and what failed
- *     /readyz   may clients be sent here?            /readyz/linearizable_read asks one check alone
+ *     /readyz   may clients be sent here?            /readyz/linearizable_read runs one check alone
  *               ?verbose lists the passing checks too, ?exclude=non_learner leaves one out
  *
  * A full disk does not concern /livez: the member still serves reads, and a restart frees no space.

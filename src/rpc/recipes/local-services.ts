@@ -18,7 +18,9 @@ export interface KeyValue {
   readonly message: mvccpb.IKeyValue;
 }
 
-/** The result of a transaction: whether its compare held, the store's revision, and the first pair of each range. */
+/**
+ * The result of a transaction: whether its compare held, the store's revision, and the first key-value of each range.
+ */
 export interface TxnResult {
   readonly succeeded: boolean;
   readonly revision: number;
@@ -54,7 +56,7 @@ export class LocalServices {
     };
   }
 
-  /** The first pair of a range, and the store's revision. Rejects as KV.Range does. */
+  /** The first key-value of a range, and the store's revision. Rejects as KV.Range does. */
   async first(fields: Fields): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
     const request = encodeMessage(pb.RangeRequest, { ...fields, limit: 1 });
     const response = decodeMessage(pb.RangeResponse, await this.#unary('/etcdserverpb.KV/Range', request));

@@ -29,7 +29,7 @@ export interface PeerAccess {
   readonly pause: () => Promise<void>;
 }
 
-/** A member that joins asks this many times. The cluster may be restarting. */
+/** A member that joins makes this many attempts. The cluster may be restarting. */
 const ROUNDS_MAX = 60;
 
 /**

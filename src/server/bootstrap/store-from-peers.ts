@@ -18,7 +18,7 @@ import { urlsOfOthers } from './new-cluster.ts';
 /** Pause between two rounds of asking all members. */
 const RETRY_MS = 1000;
 
-/** The list of the members is in the corrupt store, so only the flags tell of them. */
+/** The list of the members is in the corrupt store, so only the flags name them. */
 const NO_PEERS_REMEDY: string =
   'If the cluster has other members, first try a start with all of them in --initial-cluster: ' +
   'the store is then rebuilt from one of them.';
@@ -54,7 +54,7 @@ export async function startRebuilding<T>(start: () => Promise<T>, options: Rebui
   }
 }
 
-/** Asks until a member responds. Rejects if the log is corrupt too, if the disk fails, or if the server ends. */
+/** Retries until a member responds. Rejects if the log is corrupt too, if the disk fails, or if the server ends. */
 async function rebuild(others: readonly string[], options: RebuildOptions): Promise<void> {
   const { logger, ending, data } = options;
   for (;;) {

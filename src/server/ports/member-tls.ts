@@ -86,7 +86,7 @@ async function policy(options: MemberTlsOptions, port: PortTlsConfig): Promise<P
     policy: {
       credentials: credentials(options, `${port.side} port`, { ...port.files, ...ownFiles }),
       clock,
-      // As in etcd, naming certificate authorities means that certificates are required.
+      // As in etcd, naming CAs means that certificates are required.
       requireCertificate: port.certAuth || port.files.trustedCas !== undefined,
       allowed: port.allowed,
       objection: port.checkAddress ? addressProblem : undefined,

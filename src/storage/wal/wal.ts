@@ -2,7 +2,7 @@
  * The write-ahead log: the Raft log, the hard state and the snapshot marks of one member. When append() resolves, its
  * data are on disk, and open() will return them whatever happens in between.
  *
- * Calls are collected in groups (group-commit.ts). A group is written and synced at once:
+ * Group commit: calls are collected in groups (group-commit.ts). A group is written and synced at once:
  *
  * - A failed write is undone. It fails definitely with WalWriteError, together with the calls behind it, which would
  *   otherwise leave a gap; the WAL stays usable.

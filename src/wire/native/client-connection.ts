@@ -116,7 +116,7 @@ export class ClientConnection implements FrameSink, CallHost {
     return this.#problem === undefined;
   }
 
-  /** The server's limit of concurrent calls, known after `onOpen`. It refuses the calls beyond it. */
+  /** The server's limit of concurrent calls, known after `onOpen`. It rejects the calls beyond it. */
   get streamsMax(): number {
     return this.#peerSettings.streamsMax;
   }

@@ -2,8 +2,8 @@
  * One level of the tree that slashes make of the keys, without reading what lies below it.
  *
  *     keys      /jobs/1/log  /jobs/1/state  /jobs/2/log  /motd          prefix '/'
- *     reads     first key from '/'        -> /jobs/1/log                'jobs/' is a folder: go on at '/jobs0'
- *               first key from '/jobs0'   -> /motd                      a key: go on at '/motd\0'
+ *     reads     first key from '/'        -> /jobs/1/log                'jobs/' is a folder: continue at '/jobs0'
+ *               first key from '/jobs0'   -> /motd                      a key: continue at '/motd\0'
  *               first key from '/motd\0'  -> none
  *
  * So a folder costs one look, whether there are ten keys in it or a million.

@@ -51,7 +51,7 @@ function reachOf(reported: Reported): { readonly isReachable: boolean; readonly 
   return reported === 'older' ? { isReachable: true } : { isReachable: true, report: reported };
 }
 
-/** The replicas that follow a member. A replica's introduction is foreign text, so only valid fields are taken. */
+/** The replicas that follow a member. What a replica says about itself is untrusted, so only valid fields are taken. */
 export function followersOf({ replicas }: MemberReport): readonly Fields[] {
   return replicas.map(({ introduction, revision }) => {
     const { id, name, version, release, clientUrls } = fieldsIn(introduction);

@@ -3,7 +3,7 @@
  * member without TLS and users serves every client; so what did not come from a page of this very member is
  * rejected.
  *
- *     another site's script    Origin: https://evil.example          rejected: not the host that is asked
+ *     another site's script    Origin: https://evil.example          rejected: not the requested host
  *     another site's form      Content-Type: text/plain              rejected: the API takes only JSON
  *     a rebound DNS name       Host: evil.example, now 127.0.0.1     rejected: no name that this member goes by
  *     a link to the console    Sec-Fetch-Mode: navigate              served: the linking page learns nothing
@@ -33,7 +33,7 @@ export function rejectionOfCall(exchange: HttpExchange, hosts: ReadonlySet<strin
   return rejectionOfName(exchange, hosts);
 }
 
-/** Whether a page of this member asks, or no page at all. */
+/** Whether the request comes from a page of this member, or from no page at all. */
 function isOwnPage(exchange: HttpExchange): boolean {
   const site = exchange.header('sec-fetch-site');
   if (site !== undefined && site !== 'same-origin' && site !== 'none') return false;
