@@ -79,7 +79,7 @@ export interface Previous {
 }
 
 /**
- * A progress notification: everything up to a revision has been delivered. `told` is the number of revisions received
+ * A progress notification: everything up to a revision has been delivered. `after` is the number of revisions received
  * before it.
  */
 export interface Progress {

@@ -36,7 +36,7 @@ export class RevisionLog {
     return this.#versions.keys();
   }
 
-  /** `teller` received exactly these events for this revision, at time `at`. */
+  /** `watcher` received exactly these events for this revision, at time `at`. */
   add(watcher: string, revision: number, events: readonly LoggedEvent[], at = 0): void {
     const known = this.#events.get(revision);
     if (known !== undefined) {

@@ -1,6 +1,6 @@
 /**
  * The writes and their fates: acknowledged at which revision, or unknown because the server was killed before it
- * answered.
+ * responded.
  */
 
 import { crc32 } from 'node:zlib';

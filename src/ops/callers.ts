@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 
 let sources: Readonly<Record<string, string>> | undefined;
 
-/** `place` is 'folder/file.js:line'. */
+/** `caller` is 'folder/file.js:line'. */
 export function sourceOf(caller: string): string {
   sources ??= read();
   return sources[caller] ?? caller;

@@ -17,7 +17,7 @@ import type { MemberId } from './member-id.ts';
 import type { RequestId } from './message.ts';
 import { quorumIndex, type Voters } from './quorum.ts';
 
-/** The requester: this one, or another one that has forwarded the read. */
+/** The requester: this member, or another one that has forwarded the read. */
 export interface WaitingRead {
   readonly from: MemberId;
   readonly requestId: RequestId;

@@ -216,8 +216,8 @@ function frontFlags(
 
 /** Its CA is not checked: h2load accepts any. */
 async function certificateFiles(directory: string): Promise<{ readonly certFile: string; readonly keyFile: string }> {
-  const authority = await Authority.make('bench');
-  const { cert, key } = await authority.issue({ commonName: 'bench', hosts: ['127.0.0.1', 'localhost'] });
+  const ca = await Authority.make('bench');
+  const { cert, key } = await ca.issue({ commonName: 'bench', hosts: ['127.0.0.1', 'localhost'] });
   const certFile = join(directory, 'cert.pem');
   const keyFile = join(directory, 'key.pem');
   await writeFile(certFile, cert);

@@ -1,6 +1,6 @@
 /**
  * Calls by h2load (Debian's nghttp2-client): a client in C, of others, that costs less than any server here. It knows
- * HTTP/2 and nothing of gRPC, so it takes a failed call for a good one, both being HTTP 200: whoever uses it must count
+ * HTTP/2 and nothing of gRPC, so it takes a failed call for a good one, both being HTTP 200: its caller must count
  * what the server did, or the bytes that came.
  */
 
@@ -12,7 +12,7 @@ import { readFile } from 'node:fs/promises';
 export interface Door {
   readonly port: number;
   readonly isTls?: boolean;
-  /** The token of a signed-in user. */
+  /** The token of a authenticated user. */
   readonly token?: string;
 }
 
@@ -69,7 +69,7 @@ export async function h2load(load: H2Load): Promise<H2LoadResult> {
     '--header=te: trailers',
     `--data=${load.bodyFile}`,
     ...(load.logFile === undefined ? [] : [`--log-file=${load.logFile}`]),
-    // As gRPC's clients do: this project's node gives HTTP/1 to whoever can do that too.
+    // As gRPC's clients do: this project's node gives HTTP/1 to a client that offers both.
     ...(door.isTls === true ? ['--npn-list=h2'] : []),
     ...(door.token === undefined ? [] : [`--header=token: ${door.token}`]),
     `${door.isTls === true ? 'https' : 'http'}://127.0.0.1:${door.port}${load.path}`,

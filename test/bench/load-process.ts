@@ -75,7 +75,7 @@ async function watch(job: WatchJob): Promise<WatchResult> {
   watchers.latencies = undefined;
 
   await puts.stop();
-  // Every watcher of a key hears of every put of it, sooner or later; the keys are put in turn.
+  // Every watcher of a key learns of every put of it, sooner or later; the keys are put in turn.
   const expected = expectedEvents(job, puts.done);
   const late = (): void => fail(new Error(`${watchers.events} of ${expected} events came`));
   const timer = setTimeout(late, DRAIN_WITHIN_MS);

@@ -1,6 +1,6 @@
 /**
  * Puts over one raw connection: so many in flight at all times (closed loop), or so many a second whatever the
- * responses do (open loop). Each value begins with the number of its put, so that who receives an event can tell when
+ * responses do (open loop). Each value begins with the number of its put, so that the receiver of an event knows when
  * it was sent.
  */
 

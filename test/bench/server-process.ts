@@ -111,7 +111,7 @@ export class BenchServer implements AsyncDisposable {
       });
     }
     const end = (): void => void child.kill('SIGKILL');
-    // First of all that is done then: whoever removes its files must not meet it at work.
+    // This comes first: its files must not be removed while it still runs.
     process.prependListener('exit', end);
     child.on('error', (error) => (output += error.message));
     while (child.pid !== undefined && child.exitCode === null && child.signalCode === null) {

@@ -40,7 +40,7 @@ test.each([
     ['--upstream=http://127.0.0.1:2379', '--listen-client-urls=http://127.0.0.1:2379'],
     '--upstream: http://127.0.0.1:2379 is where the replica itself listens',
   ],
-])('%j is refused', async (argv, reason) => {
+])('%j is rejected', async (argv, reason) => {
   expect(await rejection(...argv)).toContain(reason);
 });
 

@@ -214,10 +214,10 @@ test('a cut or changed request is rejected, or is another valid request', () => 
       if (encoded.length === 0) return;
       const at = where % encoded.length;
       if (!cut) encoded[at] = byte;
-      const damaged = cut ? encoded.subarray(0, at) : encoded;
+      const corrupt = cut ? encoded.subarray(0, at) : encoded;
       for (const decode of [decodeTxn, decodeRange, decodePut, decodeDeleteRange, decodeCompaction]) {
         try {
-          decode(damaged);
+          decode(corrupt);
         } catch (error) {
           expect(error instanceof ProtocolError || (error instanceof RequestError && error.code.length > 0)).toBe(true);
         }

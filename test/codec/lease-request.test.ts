@@ -50,7 +50,7 @@ test('the requests of the log are those of etcd’s protocol', () => {
   );
 });
 
-test('keepalives and their answers are those of etcd’s protocol', () => {
+test('keepalives and their responses are those of etcd’s protocol', () => {
   const uint64 = fc.bigInt(0n, 2n ** 64n - 1n);
   const count = fc.integer({ min: 0, max: 2 ** 50 });
   const header = fc.record({ clusterId: uint64, memberId: uint64, revision: count, term: count });
@@ -59,8 +59,8 @@ test('keepalives and their answers are those of etcd’s protocol', () => {
       const asked = pb.LeaseKeepAliveRequest.encode(pb.LeaseKeepAliveRequest.fromObject({ ID: `${some}` })).finish();
       expect(decodeLeaseKeepAlive(asked)).toBe(some);
       expect(decodeLeaseKeepAlive(encodeLeaseKeepAlive(some))).toBe(some);
-      const answer = pb.LeaseKeepAliveResponse.decode(encodeLeaseResponse(head, some, seconds));
-      const said = pb.LeaseKeepAliveResponse.toObject(answer, { longs: String, defaults: true });
+      const response = pb.LeaseKeepAliveResponse.decode(encodeLeaseResponse(head, some, seconds));
+      const said = pb.LeaseKeepAliveResponse.toObject(response, { longs: String, defaults: true });
       expect(said).toEqual({
         header: {
           cluster_id: `${head.clusterId}`,
@@ -76,8 +76,8 @@ test('keepalives and their answers are those of etcd’s protocol', () => {
   );
 });
 
-test('questions between members and their answers survive encoding and decoding', () => {
-  const question: fc.Arbitrary<PeerRequest> = fc.oneof(
+test('requests between members and their responses survive encoding and decoding', () => {
+  const request: fc.Arbitrary<PeerRequest> = fc.oneof(
     fc.record({ kind: fc.constant('renewLeases' as const), ids: fc.array(id) }),
     fc.record({ kind: fc.constant('leaseTime' as const), id, withKeys: fc.boolean() }),
     fc.constant<PeerRequest>({ kind: 'report' }),
@@ -110,7 +110,7 @@ test('questions between members and their answers survive encoding and decoding'
   });
   const hash = fc.record({ hash: fc.nat(2 ** 32 - 1), compactRevision: fc.integer({ min: -1 }) });
   const storeHash = fc.oneof(hash, fc.constant('hashing' as const), fc.constant(undefined));
-  const answer: fc.Arbitrary<PeerResponse> = fc.oneof(
+  const response: fc.Arbitrary<PeerResponse> = fc.oneof(
     fc.record({ kind: fc.constant('renewedLeases' as const), ttls: fc.array(ttl) }),
     fc.record({ kind: fc.constant('leaseTime' as const), time }),
     fc.record({ kind: fc.constant('report' as const), report: memberReport }),
@@ -118,7 +118,7 @@ test('questions between members and their answers survive encoding and decoding'
     fc.constant<PeerResponse>({ kind: 'rejected' }),
   );
   fc.assert(
-    fc.property(question, answer, (asked, answered) => {
+    fc.property(request, response, (asked, answered) => {
       const hello = { clusterId: 1n, from: 2n, to: 3n, protocol: 1 };
       const sent = decodeAddressedRequest(encodeAddressedRequest({ hello, body: encodePeerRequest(asked) }));
       expect(sent.hello).toEqual(hello);
@@ -129,7 +129,7 @@ test('questions between members and their answers survive encoding and decoding'
   );
 });
 
-test('questions and answers of a newer version are recognized as unknown', () => {
+test('requests and responses of a newer version are recognized as unknown', () => {
   expect(decodePeerRequest(Uint8Array.of(0x7a, 0))).toBeUndefined();
   expect(decodePeerResponse(Uint8Array.of(0x7a, 0))).toEqual({ kind: 'rejected' });
 });

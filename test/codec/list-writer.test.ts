@@ -40,7 +40,7 @@ test('the parts make the message, although their chunks are reused at once', () 
   );
 });
 
-test('discarding the rest leaves a piece that was taken as it is', () => {
+test('discarding the rest leaves a part that was taken as it is', () => {
   const out = new ListWriter();
   const value = Buffer.alloc(40_000, 1);
   out.add(2, value);

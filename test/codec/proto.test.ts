@@ -149,14 +149,14 @@ test.each([
   ['a wire type that there is not', [0x0e], 'proto: illegal wireType 6 for field 1'],
   ['a group without end', [0x0b, 0x10, 0x01], 'unexpected EOF'],
   ['four bytes, of which two are there', [0x0d, 1, 2], 'unexpected EOF'],
-])('%s is refused', (_, bytes, text) => {
+])('%s is rejected', (_, bytes, text) => {
   const reader = new ProtoReader(Uint8Array.from(bytes));
   expect(() => {
     while (reader.next()) reader.skip();
   }).toThrow(new ProtocolError(text));
 });
 
-test('a field of another type than asked for is rejected', () => {
+test('a field of another type than requested is rejected', () => {
   const reader = new ProtoReader(Uint8Array.from([0x08, 5]));
   reader.next();
   expect(() => reader.bytes()).toThrow(new ProtocolError('proto: wrong wireType = 0 for field 1'));

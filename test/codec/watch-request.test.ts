@@ -86,7 +86,7 @@ test('an id keeps all of its bits in a cancellation', () => {
 });
 
 test('a cut or changed request is rejected, or read as the generated class reads it', () => {
-  let refused = 0;
+  let rejected = 0;
   let read = 0;
   fc.assert(
     fc.property(request, fc.nat(), fc.nat(255), fc.boolean(), (fields, where, byte, cut) => {
@@ -94,17 +94,17 @@ test('a cut or changed request is rejected, or read as the generated class reads
       if (encoded.length === 0) return;
       const at = where % encoded.length;
       if (!cut) encoded[at] = byte;
-      const damaged = cut ? encoded.subarray(0, at) : encoded;
+      const corrupt = cut ? encoded.subarray(0, at) : encoded;
       let decoded: object;
       try {
-        decoded = decodeWatchRequest(damaged);
+        decoded = decodeWatchRequest(corrupt);
       } catch (error) {
         expect(error).toBeInstanceOf(ProtocolError);
-        refused++;
+        rejected++;
         return;
       }
       try {
-        expect(decoded).toEqual(expected(damaged));
+        expect(decoded).toEqual(expected(corrupt));
         read++;
       } catch (error) {
         // Groups are obsolete, so we do not check that the number at their end equals the one at their beginning.
@@ -113,5 +113,5 @@ test('a cut or changed request is rejected, or read as the generated class reads
     }),
     { seed: 16, numRuns: 5000 },
   );
-  expect(Math.min(refused, read)).toBeGreaterThan(500);
+  expect(Math.min(rejected, read)).toBeGreaterThan(500);
 });

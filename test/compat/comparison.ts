@@ -1,7 +1,7 @@
 /**
  * Runs a transcript on two sessions in step, and lists where they differ.
  *
- * A step that names a known difference must be answered by the reference's peer as the table says; by a second
+ * A step that names a known difference must get the table's response from the reference's peer; by a second
  * reference (etcd against etcd, to see that the transcripts are stable) as by the first.
  */
 

@@ -70,7 +70,7 @@ const named = (chosen: readonly Transcript[]): readonly (readonly [string, Trans
 
 let made = 0;
 
-describe.skipIf(!hasEtcd())(`${other.name} answers as etcd does`, () => {
+describe.skipIf(!hasEtcd())(`${other.name} responds as etcd does`, () => {
   describe('from empty stores', () => {
     test.each(named(transcripts.filter(({ anywhere }) => anywhere !== true)))('%s', async (_name, transcript) => {
       const findings = await onEmptyStores((sides) => compare(transcript, sides));

@@ -1,5 +1,5 @@
 /**
- * Permissions of clients with certificates, through etcdctl 3.4: this node answers as Debian's etcd, with and without
+ * Permissions of clients with certificates, through etcdctl 3.4: this node responds as Debian's etcd, with and without
  * --client-cert-auth.
  */
 

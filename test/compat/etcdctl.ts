@@ -86,7 +86,7 @@ export interface Difference {
   readonly actual: object;
 }
 
-/** Runs the commands on both, and tells where they differ. */
+/** Runs the commands on both, and reports where they differ. */
 export async function differences(
   commands: readonly Command[],
   reference: Etcdctl,

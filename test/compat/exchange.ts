@@ -1,10 +1,10 @@
 /**
  * The steps of a transcript, as plain data that reads like a conversation.
  *
- *     put('a', '1')                                        one request, one answer
+ *     put('a', '1')                                        one request, one response
  *     txn({ compare: […], success: [opPut('a', '2')] })
- *     open('s'), create('s', { key: 'a' }), read('s', 1)   a watch stream named s, a request on it, and one answer
- *     readTo('s', { 0: 7 })                                answers, until watch 0 has received revision 7
+ *     open('s'), create('s', { key: 'a' }), read('s', 1)   a watch stream named s, a request on it, and one response
+ *     readTo('s', { 0: 7 })                                responses, until watch 0 has received revision 7
  *
  * Fields have the names of the protocol. Keys and values are written as text, one character a byte. Enum values may be
  * names or numbers, so that unknown ones can be sent.
@@ -65,7 +65,7 @@ export type AuthMethod =
 export type Until =
   /** This many responses more. */
   | { readonly answers: number }
-  /** Each of these watches (by id) has been told this revision, or a later one. */
+  /** Each of these watches (by id) has received this revision, or a later one. */
   | { readonly reached: Readonly<Record<number, number>> }
   /** This watch has been confirmed. */
   | { readonly created: number }
@@ -75,7 +75,7 @@ export type Until =
 interface Common {
   /** The subject of the step, where the request does not show it. */
   readonly note?: string;
-  /** The reason, by its name in known-differences.ts, why the two sides may answer this step differently. */
+  /** The reason, by its name in known-differences.ts, why the two sides may respond to this step differently. */
   readonly differs?: DifferenceName;
   /** The user whose token the call or stream goes with: of his last Authenticate in this transcript. */
   readonly as?: string;
@@ -121,7 +121,7 @@ export const proclaim = (leader: Fields | undefined, value: string): Step => cal
 export const leader = (name: string): Step => call('Leader', { name });
 export const resign = (leader?: Fields): Step => call('Resign', { leader });
 
-/** Asks, on a stream of its own; the response is read when it should be there. */
+/** Sends the request on a stream of its own; the response is read when it should be there. */
 export const begin = (stream: string, method: WaitingMethod, request: Fields): readonly Step[] => [
   open(stream, method),
   { kind: 'send', stream, request },
@@ -165,7 +165,7 @@ export const readTo = (stream: string, reached: Readonly<Record<number, number>>
 });
 export const readCreated = (stream: string, created: number): Step => ({ kind: 'read', stream, until: { created } });
 
-/** The same step, known to be answered differently. */
+/** The same step, known to get different responses. */
 export const differs = (name: DifferenceName, step: Step): Step => ({ ...step, differs: name });
 
 /** The same step with a word about it. */

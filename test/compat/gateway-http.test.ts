@@ -81,7 +81,7 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
   ])('$method $path is an error in JSON', async ({ status, code, ...asked }) => {
     const response = { status, location: null, code };
     expect(await ask(ours.server, asked)).toEqual(response);
-    // Older versions answer in plain text.
+    // Older versions respond in plain text.
     if (etcdMinor() >= 6) expect(await ask(theirs.server, asked)).toEqual(response);
   });
 
@@ -98,7 +98,7 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     const lock = { method: 'POST', path: '/v3/lock/lock', body: { name: base64('lock') } };
     expect((await compared(lock)).status).toBe(200);
     expect((await compared({ ...lock, headers: { 'Grpc-Timeout': '200m' } })).code).toBe(4);
-    // Etcd keeps the place in the line until its lease ends.
+    // Etcd keeps the waiter in the queue until its lease ends.
     const body = JSON.stringify({ key: base64('lock/'), range_end: base64('lock0'), count_only: true });
     const line = async (): Promise<unknown> =>
       (await fetch(`http://${ours.server.endpoint}/v3/kv/range`, { method: 'POST', body })).json();

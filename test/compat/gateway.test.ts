@@ -30,7 +30,7 @@ async function post(server: ServerProcess, path: string, body: string, token?: s
 
 const isNewGateway = hasEtcd() && etcdMinor() >= 6;
 
-/** What must differ is left out; of errors in reading JSON only the code is told. */
+/** What must differ is left out; of errors in reading JSON only the code is compared. */
 function comparable({ status, lines }: Said): Said {
   const left = JSON.stringify(lines, (name, value: unknown) => {
     if (name === 'error' && typeof value === 'string' && isNewGateway) return undefined;

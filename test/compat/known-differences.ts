@@ -50,7 +50,7 @@ export const FORGIVEN: readonly Forgiven[] = [
 
 interface Difference {
   readonly why: string;
-  /** Watchraft's answer where etcd's is `reference`. */
+  /** Watchraft's response where etcd's is `reference`. */
   expected(reference: Outcome): Outcome;
   /** Returns the part of a response that is compared. Default: all of it. */
   comparable?(outcome: Outcome): Outcome;

@@ -1,6 +1,6 @@
 /**
  * Exchanges drawn at random from few keys, values and revisions, so that they meet often. The same seed gives the same
- * exchanges. Revisions are drawn around the newest one, which the reference's answers tell.
+ * exchanges. Revisions are drawn around the newest one, which the reference's responses show.
  *
  * One stream of watches follows along: a few are made at the beginning, from the start of history and with every
  * option, and told what they missed before each comparison of what they were told.
@@ -33,7 +33,7 @@ const VALUES = ['', '1', '2', 'x', 'longer value'];
 /** Every so many exchanges the watches are read up to date. */
 const READ_EVERY = 25;
 
-/** A key that only the first watch and no other sees, put to learn when all is told. */
+/** A key that only the first watch and no other sees, put to learn when everything is delivered. */
 const BARRIER = 'zz-barrier';
 
 export interface RandomRun {
@@ -81,7 +81,7 @@ const watching: readonly Step[] = [
   { kind: 'read', stream: 's', until: { answers: 5 } },
 ];
 
-/** A write that the first watch sees; everything before it has been told when that is. */
+/** A write that the first watch sees; everything before it is delivered before it. */
 function caughtUp(revision: number): readonly Step[] {
   return [put(BARRIER, '1'), readTo('s', { 1: revision + 1 })];
 }

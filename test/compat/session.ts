@@ -286,8 +286,8 @@ function lastRevision(response: Answer): number {
 }
 
 /**
- * Answers of one watch stay in their order; those of different watches are put in order of their ids. etcd notifies the
- * watches of a key in the order of a hash map, and lets confirmations and events through one door at random.
+ * Responses of one watch stay in their order; those of different watches are put in order of their ids. etcd notifies
+ * the watches of a key in the order of a hash map, and lets confirmations and events through one door at random.
  */
 function inOrder(responses: Answer[]): Answer[] {
   return responses

@@ -178,7 +178,7 @@ test('options in JSON may be YAML', () => {
   expect(rotation).toMatchObject({ bytesMax: 5 * 1024 * 1024, isCompressed: true });
 });
 
-test('a key that is nearly a flag is told with the flag, and a duration that lacks its unit', () => {
+test('a misspelled key is reported with the flag that was meant, and so is a duration that lacks its unit', () => {
   const text = 'dataDir: /d\nnmae: n1\nwarning-apply-duration: 5000\ngrpc-keepalive-interval: 0';
   expect(serve(['--config-file=c.yml'], fromFile(text)).notes.slice(1)).toEqual([
     'warn: the config file has keys that are no flags {"path":"c.yml","keys":["dataDir (did you mean data-dir?)","nmae (did you mean name?)"]}',

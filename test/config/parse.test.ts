@@ -170,7 +170,7 @@ test('every flag accepts its default from the command line, a variable and a fil
   expect(loaded.notes).toHaveLength(1);
 });
 
-test('a data directory whose ~ no shell has replaced is told of', () => {
+test('a data directory whose ~ no shell has replaced gets a warning', () => {
   expect(serve(['--data-dir=~/data']).notes.join()).toContain("a directory with the name '~'");
   expect(serve(['--data-dir=${HOME}/data']).notes.join()).toContain("the name '${HOME}'");
   expect(serve(['--data-dir=/home/ann/~data']).notes).toEqual([]);
@@ -373,7 +373,7 @@ test('clients are pinged once a second at most, and not at all for 0 and less', 
   expect(['30ns', '1500ms', '0', '-1s'].map(interval)).toEqual([1000, 1500, 0, 0]);
 });
 
-test.each(['0', '-1s'])('an answer to a ping that may take for ever (%s) is not asked for', (text) => {
+test.each(['0', '-1s'])('a keepalive timeout without a limit (%s) turns pings off', (text) => {
   const { keepalive } = serve(['--grpc-keepalive-interval=1s', `--grpc-keepalive-timeout=${text}`]).config;
   expect(keepalive.intervalMs).toBe(0);
 });

@@ -76,7 +76,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
       await Promise.all(Array.from({ length: 50 }, (_, n) => members.client.put(`/stuck/${i}/${n}`, value)));
     }
     expect(await rows.nth(1).textContent()).toContain('/stuck/');
-    // A key says who is told of it.
+    // A key shows who watches it.
     await members.client.put('/jobs/1', 'watched');
     await page.goto(`${members.url(0)}#/keys?key=/jobs/1`);
     await page.getByRole('definition').getByRole('link', { name: '1', exact: true }).click();
@@ -167,7 +167,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await other.getByRole('dialog').getByRole('button', { name: 'Restore' }).click();
     await expect.poll(valueNow).toBe('red');
     await other.getByText('newest').waitFor();
-    // Nor is deleted what somebody has changed since the question was asked.
+    // A key that has changed since the confirmation was shown is not deleted either.
     await other.getByRole('button', { name: 'Delete' }).click();
     const request = other.getByRole('dialog', { name: 'Delete this key?' });
     expect(await faultsOf(other)).toEqual([]);
@@ -307,7 +307,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
       .getByText('Out of reach')
       .waitFor();
     expect(looks).toBeLessThanOrEqual(2);
-    // The others choose a new one, and it goes on.
+    // The others elect a new one, and the page keeps working.
     await page.getByText(new RegExp(`n${killed + 1} out of reach, n\\d leads`)).waitFor();
 
     // A member without a majority shows everything but the remaining time of leases.

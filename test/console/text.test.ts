@@ -69,7 +69,7 @@ test('an address can name any key, and can be typed', () => {
   expect([routeOf('').view, routeOf('#/live').query.has('key')]).toEqual(['cluster', false]);
 });
 
-test('a hex dump has place, bytes and letters', () => {
+test('a hex dump has offset, bytes and letters', () => {
   expect(hexDump('0123456789abcdefg\0')).toBe(
     '00000000  30 31 32 33 34 35 36 37  38 39 61 62 63 64 65 66  0123456789abcdef\n' +
       '00000010  67 00                                             g.',

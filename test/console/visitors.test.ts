@@ -147,7 +147,7 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     await client.put('/a', 'kept');
     const member = `http://127.0.0.1:${members.port(0)}`;
     const put = { key: btoa('/a'), value: btoa('taken') };
-    /** The answer to a script of the page: a status, or nothing at all. */
+    /** The response to a script of the page: a status, or nothing at all. */
     const ask = (page: Page, url: string, mode: 'cors' | 'no-cors' = 'cors'): Promise<unknown> =>
       page.evaluate(
         `fetch('${url}', { method: 'POST', mode: '${mode}', headers: { 'content-type': 'text/plain' }, ` +

@@ -57,16 +57,16 @@ async function inspected(service: string, template: string): Promise<string> {
   return await docker('inspect', '--format', template, await containerOf(service));
 }
 
-/** Asks until it holds; whoever calls has a time limit of its own. A rejection is no response yet. */
+/** Polls until it holds; the caller has a time limit of its own. A rejection is no response yet. */
 async function until(holds: () => Promise<boolean>): Promise<void> {
   while (!(await holds().catch(() => false))) await sleep(ASK_EVERY_MS);
 }
 
 async function query(expression: string): Promise<readonly number[]> {
-  const answer = await fetch(
+  const response = await fetch(
     `http://127.0.0.1:${PROMETHEUS_PORT}/api/v1/query?query=${encodeURIComponent(expression)}`,
   );
-  const { data } = (await answer.json()) as { data: { result: { value: [number, string] }[] } };
+  const { data } = (await response.json()) as { data: { result: { value: [number, string] }[] } };
   return data.result.map(({ value }) => Number(value[1]));
 }
 
@@ -80,7 +80,7 @@ async function putOnce(client: Client, key: string): Promise<void> {
 }
 
 /** The keys that the watch is notified of, up to and with `last`. */
-async function heard(watch: Watch, last: string): Promise<string[]> {
+async function received(watch: Watch, last: string): Promise<string[]> {
   const keys: string[] = [];
   for await (const event of watch) {
     const key = Buffer.from(event.kv.key).toString();
@@ -150,7 +150,7 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     const watch = clients.n2.watch('first', { prefix: true });
     await watch.created;
     await clients.n1.put('first', 'one');
-    expect(await heard(watch, 'first')).toEqual(['first']);
+    expect(await received(watch, 'first')).toEqual(['first']);
     await until(async () => (await query('sum(etcd_debugging_mvcc_events_total)'))[0] === 1);
     expect(await query('up{job="etcd"}')).toEqual([1, 1, 1]);
     expect(await query('etcd_server_has_leader')).toEqual([1, 1, 1]);
@@ -174,7 +174,7 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     await putOnce(clients[other], 'kill-before');
     await compose('kill', leader);
     await putOnce(clients[other], 'kill-after');
-    expect(await heard(watch, 'kill-after')).toEqual(['kill-before', 'kill-after']);
+    expect(await received(watch, 'kill-after')).toEqual(['kill-before', 'kill-after']);
     await until(async () => (await query('up{job="etcd"} == 0')).length === 1);
     await up();
     await until(async () => (await localCount(clients[leader], 'kill')) === 2);
@@ -199,13 +199,13 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
       await docker('network', 'connect', '--alias', follower, `${PROJECT}_default`, container);
     }
     await until(async () => (await localCount(clients[follower], 'cut')) === 51);
-    expect(await heard(watch, 'cut-50')).toEqual(['cut-0', ...keys]);
+    expect(await received(watch, 'cut-50')).toEqual(['cut-0', ...keys]);
     await until(async () => (await query('etcd_server_has_leader == 1')).length === 3);
     await until(async () => (await query('etcd_debugging_mvcc_slow_watcher_total == 0')).length === 3);
     await until(async () => (await query('etcd_debugging_mvcc_pending_events_total == 0')).length === 3);
   });
 
-  test('a leader that is told to stop hands over and shuts down gracefully', async () => {
+  test('a leader that gets SIGTERM transfers leadership and shuts down gracefully', async () => {
     const [leader, follower] = await roles();
     await compose('stop', leader);
     expect(await inspected(leader, '{{.State.ExitCode}} {{.State.OOMKilled}}')).toBe('0 false');
@@ -222,7 +222,7 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     await putOnce(clients.n2, 'replica-0');
     await compose('kill', 'n1');
     await putOnce(clients.n2, 'replica-1');
-    expect(await heard(watch, 'replica-1')).toEqual(['replica-0', 'replica-1']);
+    expect(await received(watch, 'replica-1')).toEqual(['replica-0', 'replica-1']);
     await compose('--profile', 'replica', 'up', '-d', '--wait');
     await until(async () => (await query('watchraft_replica_following'))[0] === 1);
   });

@@ -65,7 +65,7 @@ describe('the alerts', () => {
 });
 
 describe('the dashboard', () => {
-  test('has unique numbers and places for its panels', () => {
+  test('has unique numbers and positions for its panels', () => {
     const all = panels();
     expect(new Set(all.map(({ id }) => id)).size).toBe(all.length);
     const taken = new Map<string, string>();
@@ -108,9 +108,9 @@ async function startPrometheus(directory: string, endpoints: readonly string[]):
 
 async function query(expression: string): Promise<readonly Sample[]> {
   const url = `http://127.0.0.1:${PROMETHEUS_PORT}/api/v1/query?query=${encodeURIComponent(expression)}`;
-  const answer = (await (await fetch(url)).json()) as { status: string; error?: string; data: { result: Sample[] } };
-  if (answer.status !== 'success') throw new Error(`${expression}: ${answer.error}`);
-  return answer.data.result;
+  const response = (await (await fetch(url)).json()) as { status: string; error?: string; data: { result: Sample[] } };
+  if (response.status !== 'success') throw new Error(`${expression}: ${response.error}`);
+  return response.data.result;
 }
 
 async function until(what: string, holds: () => Promise<boolean>): Promise<void> {

@@ -116,9 +116,9 @@ test('users and permissions are the same on all members, and no secret is in a l
 
   // Revoked through one: a watch on another ends, and hears nothing of what is put then.
   const watch = alice.watch('shown/', { prefix: true });
-  const heard: string[] = [];
+  const received: string[] = [];
   const listening = (async () => {
-    for await (const { kv } of watch) heard.push(kv.value.toString());
+    for await (const { kv } of watch) received.push(kv.value.toString());
   })();
   const ended = expect(listening).rejects.toThrow('permission denied');
   await watch.created;
@@ -126,9 +126,9 @@ test('users and permissions are the same on all members, and no secret is in a l
   await root.auth.roleRevokePermission('shower', 'shown/', { prefix: true });
   await root.put('shown/a', 'a-value-of-root');
   await ended;
-  expect(heard).toEqual([]);
+  expect(received).toEqual([]);
 
-  // Granted while one is away, which then gets a snapshot.
+  // Granted while one is down, which then gets a snapshot.
   await two.kill();
   await root.put('given/a', 'a-given-value');
   await root.auth.roleGrantPermission('shower', 'read', 'given/', { prefix: true });

@@ -33,7 +33,7 @@ async function voterId(client: Client, { name }: Pick<Member, 'name'>): Promise<
   return members.find((member) => member.name === name && !member.isLearner)?.id;
 }
 
-/** Stops the member, damages its data, starts it, and waits until it is a voter under a new id. */
+/** Stops the member, corrupts its data, starts it, and waits until it is a voter under a new id. */
 async function expectRejoin(client: Client, member: Member, damage: () => Promise<void>): Promise<void> {
   await expect.poll(() => voterId(client, member)).toBeDefined();
   const before = await voterId(client, member);

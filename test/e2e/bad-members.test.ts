@@ -1,6 +1,6 @@
 /**
- * Members that are set up wrongly, have lost what they had, or are none any more. Each is told what is wrong, or mends
- * itself; the others go on under the same leader.
+ * Members that are misconfigured, have lost their data, or were removed. Each reports what is wrong, or repairs
+ * itself; the others continue under the same leader.
  */
 
 import { once } from 'node:events';
@@ -20,7 +20,7 @@ import { rolesIn, startCluster, type TestCluster } from '../support/test-cluster
 
 const FIRST_PORT = takePorts();
 const WITHIN_MS = 120_000;
-/** The log is trimmed soon: without its store a member cannot go on alone. */
+/** The log is trimmed soon: without its store a member cannot continue alone. */
 const FLAGS = ['--snapshot-count=50', '--snapshot-catchup-entries=5'];
 const KEYS = 150;
 
@@ -98,13 +98,13 @@ test('a member whose store is corrupt or missing takes the state of another one'
     );
   };
   const store = await storeOf();
-  /** Its files with pairs in them. */
+  /** Its files with key-values in them. */
   const files = async (): Promise<{ readonly path: string; readonly bytes: Buffer }[]> => {
     const paths = (await readdir(store)).filter((name) => /\.(log|ldb)$/.test(name)).map((name) => join(store, name));
     return await Promise.all(paths.map(async (path) => ({ path, bytes: await readFile(path) })));
   };
   await client.put('much', 'x'.repeat(10 * DAMAGE_BYTES));
-  // The store hears of it a moment after the log.
+  // The store learns of it a moment after the log.
   await until(async () => ((await files()).some(({ bytes }) => bytes.length > 10 * DAMAGE_BYTES) ? true : undefined));
   await cluster.kill(follower.name);
   for (const { path, bytes } of await files()) {
@@ -166,9 +166,9 @@ test('a member with another --initial-cluster is rejected with the reason', asyn
   expect(stdout).toMatch(/cluster ID mismatch: this is a member of cluster [0-9a-f]+, not of [0-9a-f]+/);
   await undisturbed();
   const without = flags.map((flag) => (flag.startsWith('--initial-cluster=') ? `--initial-cluster=n1=${n1}` : flag));
-  const refused = await runProgram(program, [...first, ...without, `--data-dir=${join(cluster.directory, 'other')}`]);
-  expect(refused.code).toBe(1);
-  expect(refused.stderr).toContain('couldn\'t find local name \\"stranger\\" in the initial cluster configuration');
+  const rejected = await runProgram(program, [...first, ...without, `--data-dir=${join(cluster.directory, 'other')}`]);
+  expect(rejected.code).toBe(1);
+  expect(rejected.stderr).toContain('couldn\'t find local name \\"stranger\\" in the initial cluster configuration');
 
   // With the data of another member.
   await cluster.kill(follower.name);

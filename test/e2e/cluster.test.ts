@@ -1,5 +1,5 @@
 /**
- * Three members as real processes: one is killed while it leads; one is cut off until only a snapshot can help it.
+ * Three members as real processes: one is killed while it leads; one is partitioned until only a snapshot can help it.
  * Nothing acknowledged is lost, and a watch that is open meanwhile hears everything once, in order.
  */
 
@@ -27,7 +27,7 @@ const metricsOf = async ({ addresses }: Member): Promise<string> =>
   (await fetch(`http://${clientEndpointOf(addresses)}/metrics`)).text();
 
 /** Reads a watch until it has `last`. */
-async function heard(watch: Watch, last: string): Promise<string[]> {
+async function received(watch: Watch, last: string): Promise<string[]> {
   const keys: string[] = [];
   for await (const event of watch) {
     const key = Buffer.from(event.kv.key).toString();
@@ -46,14 +46,14 @@ test('after the leader is killed another one leads, and a watch on a follower co
   await putUntilTaken(atOther, 'k-before');
   await members[0].kill();
   await putUntilTaken(atOther, 'k-after');
-  // A put whose answer was lost with its leader is there twice.
-  expect([...new Set(await heard(watch, 'k-after'))]).toEqual(['k-before', 'k-after']);
+  // A put whose response was lost with its leader is there twice.
+  expect([...new Set(await received(watch, 'k-after'))]).toEqual(['k-before', 'k-after']);
   await members[0].start();
   await cluster.untilReady();
   expect((await atLeader.get('k', { prefix: true })).count).toBe(2);
 });
 
-test('a leader that stops hands over before it rejects clients', async () => {
+test('a leader that stops transfers leadership before it rejects clients', async () => {
   await using cluster = await startCluster();
   const members = await rolesIn(cluster);
   const [atLeader, ...others] = clientsOf(members);
@@ -68,7 +68,7 @@ test('a leader that stops hands over before it rejects clients', async () => {
   await stopped;
 });
 
-test('a member that was away too long gets a snapshot, and its watchers miss nothing', async () => {
+test('a member that was down too long gets a snapshot, and its watchers miss nothing', async () => {
   await using cluster = await startCluster({ flags: ['--snapshot-count=50', '--snapshot-catchup-entries=5'] });
   const members = await rolesIn(cluster);
   const [leader, follower] = members;
@@ -77,12 +77,12 @@ test('a member that was away too long gets a snapshot, and its watchers miss not
   await watch.created;
   await atLeader.put('k-first', '');
   follower.pause();
-  // One after the other, each a message of its own: more of them than the leader sends without an answer.
+  // One after the other, each a message of its own: more of them than the leader sends without a response.
   const keys = Array.from({ length: 800 }, (_, i) => `k-${String(i).padStart(4, '0')}`);
   for (const key of [...keys, 'k-last']) await atLeader.put(key, '');
   follower.resume();
-  expect(await heard(watch, 'k-last')).toEqual(['k-first', ...keys, 'k-last']);
-  // Watchers hear of it a moment before the log begins anew behind it.
+  expect(await received(watch, 'k-last')).toEqual(['k-first', ...keys, 'k-last']);
+  // Watchers are notified a moment before the log restarts after the snapshot.
   await expect.poll(() => metricsOf(follower)).toMatch(/^etcd_server_snapshot_apply_in_progress_total 0$/m);
   await expect.poll(() => readFile(follower.logFile, 'utf8')).toContain('applied snapshot');
   const metrics = await metricsOf(follower);
@@ -96,7 +96,7 @@ test.skipIf(!hasTools('etcdctl'))('a watch that wants a leader ends when the oth
   await using cluster = await startCluster({ flags: ['--election-timeout=2000'] });
   const [asked, ...others] = await rolesIn(cluster);
   const args = [`--endpoints=${clientEndpointOf(asked.addresses)}`, 'watch', 'k'];
-  // etcdctl asks for a leader behind each of its watches.
+  // etcdctl requires a leader for each of its watches.
   const watch = runProgram('etcdctl', args, { env: { ETCDCTL_API: '3' } });
   await expect.poll(() => metricsOf(asked)).toMatch(/^etcd_debugging_mvcc_watcher_total 1$/m);
   for (const other of others) await other.kill();

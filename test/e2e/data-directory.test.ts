@@ -1,6 +1,6 @@
 /**
  * A member with a wrong or corrupt data directory says what is wrong, where, and what to do, and exits with 1. If
- * nothing acknowledged is lost by it, the member goes on.
+ * nothing acknowledged is lost by it, the member continues.
  */
 
 import { spawn } from 'node:child_process';
@@ -51,7 +51,7 @@ beforeAll(async () => {
   const client = connect({ endpoints: [server.endpoint] });
   for (let i = 0; i < KEYS; i++) {
     await client.put(`key-${i}`, `value-${i}`.padEnd(VALUE_BYTES, '.'));
-    // The store hears of them a moment after the log: of the first half before, and of the rest when it may.
+    // The store gets them a moment after the log: of the first half before, and of the rest when it may.
     if (i === KEYS / 2) while (statSync(storeLogOf(killed)).size < i * VALUE_BYTES) await sleep(10);
   }
   client.close();
@@ -66,7 +66,7 @@ function storeLogOf(directory: string): string {
   return join(db, readdirSync(db).find((name) => name.endsWith('.log')) ?? 'none');
 }
 
-/** A copy to damage. */
+/** A copy to corrupt. */
 function copy(name: string): string {
   const directory = join(root, name);
   cpSync(killed, directory, { recursive: true });
@@ -79,7 +79,7 @@ const segmentOf = (directory: string): string => {
 };
 
 /** Runs a member that is expected to reject, to its end. */
-function refused(directory: string): Promise<Said> {
+function rejected(directory: string): Promise<Said> {
   return runProgram(process.execPath, [ENTRY, `--data-dir=${directory}`, ...listening(PORT)]);
 }
 
@@ -96,7 +96,7 @@ async function keysServed(directory: string): Promise<{ count: number; output: s
 }
 
 /**
- * Where the next record would go. Each begins with its length, of which the top byte tells the padding (etcd's
+ * Where the next record would go. Each begins with its length, of which the top byte gives the padding (etcd's
  * framing).
  */
 function endOfRecords(bytes: Buffer): number {
@@ -144,7 +144,7 @@ test('without its store a member rebuilds it from the log', async () => {
   expect((await keysServed(directory)).count).toBe(KEYS);
 });
 
-test('a torn end of the log is cut off with a warning', async () => {
+test('a torn end of the log is truncated with a warning', async () => {
   const directory = copy('torn');
   const segment = segmentOf(directory);
   const bytes = readFileSync(segment);
@@ -163,14 +163,14 @@ test('a log that is corrupt in its middle is rejected, and named', async () => {
   const segment = segmentOf(directory);
   const used = readFileSync(segment).findLastIndex((byte) => byte !== 0);
   damage(segment, () => Math.floor(used / 2));
-  const { code, stderr } = await refused(directory);
+  const { code, stderr } = await rejected(directory);
   expect(code).toBe(1);
   expect(stderr).toContain('the write-ahead log is damaged');
   expect(stderr).toContain(segment);
   expect(stderr).toContain('Restore the data directory');
 });
 
-test("damage in LevelDB's log loses nothing: the write-ahead log has what was in it", async () => {
+test("corruption in LevelDB's log loses nothing: the write-ahead log has what was in it", async () => {
   const directory = copy('damaged-store');
   damage(storeLogOf(directory), (size) => Math.floor(size / 2));
   const { count, output } = await keysServed(directory);
@@ -182,7 +182,7 @@ test('a directory of another program is rejected', async () => {
   const directory = join(root, 'foreign');
   mkdirSync(join(directory, 'member/snap'), { recursive: true });
   writeFileSync(join(directory, 'member/snap/db'), 'bolt');
-  const { code, stderr } = await refused(directory);
+  const { code, stderr } = await rejected(directory);
   expect(code).toBe(1);
   expect(stderr).toContain('the data directory cannot be used');
 });
@@ -190,12 +190,12 @@ test('a directory of another program is rejected', async () => {
 test('a path that is a file is rejected', async () => {
   const path = join(root, 'file');
   appendFileSync(path, 'not a directory');
-  const { code, stderr } = await refused(path);
+  const { code, stderr } = await rejected(path);
   expect(code).toBe(1);
   expect(stderr).toContain('the data directory cannot be used');
 });
 
-test('a directory in use is rejected, and its owner goes on', async () => {
+test('a directory in use is rejected, and its owner continues', async () => {
   const directory = copy('in-use');
   const server = await watchraft.start(PORT, directory);
   const client = connect({ endpoints: [server.endpoint] });
@@ -215,7 +215,7 @@ test('a directory in use is rejected, and its owner goes on', async () => {
 test('a port in use is rejected', async () => {
   const server = await watchraft.start(PORT, copy('port-owner'));
   try {
-    const { code, stderr } = await refused(join(root, 'port-other'));
+    const { code, stderr } = await rejected(join(root, 'port-other'));
     expect(code).toBe(1);
     expect(stderr).toContain('cannot listen on');
   } finally {

@@ -31,7 +31,7 @@ async function lastWords(member: Member): Promise<string> {
   }
 }
 
-/** The member that answers at the address, and its value of these tests' key. */
+/** The member that responds at the address, and its value of these tests' key. */
 async function servedBy({
   addresses,
 }: Member): Promise<{ readonly memberId: bigint; readonly value: string | undefined }> {

@@ -34,8 +34,8 @@ test('keys: written through one member, read through the others', async () => {
   expect(await three.getAll().prefix('k/').sort('Key', 'Descend').keys()).toEqual(['k/b', 'k/a']);
   const written = await one.if('k/a', 'Version', '==', 1).then(two.put('k/a').value('2')).commit();
   expect(written.succeeded).toBe(true);
-  const refused = await three.if('k/a', 'Value', '==', '1').then(three.put('k/a').value('3')).commit();
-  expect(refused.succeeded).toBe(false);
+  const rejected = await three.if('k/a', 'Value', '==', '1').then(three.put('k/a').value('3')).commit();
+  expect(rejected.succeeded).toBe(false);
   expect((await two.delete().prefix('k/')).deleted).toBe('2');
   await expect(one.put('').value('x')).rejects.toThrow('key is not provided');
 });
@@ -55,18 +55,18 @@ test('a software transaction is repeated after a conflict', async () => {
 test('a watch gets writes through other members in order, and nothing after its cancellation', async () => {
   const [one, two, three] = clients;
   const watcher = await one.watch().prefix('w/').create();
-  const heard: string[] = [];
+  const received: string[] = [];
   const last = new Promise<void>((resolve) => {
-    watcher.on('put', ({ key, value }) => heard.push(`${String(key)}=${String(value)}`));
+    watcher.on('put', ({ key, value }) => received.push(`${String(key)}=${String(value)}`));
     watcher.on('delete', ({ key }) => {
-      heard.push(`-${String(key)}`);
+      received.push(`-${String(key)}`);
       resolve();
     });
   });
   for (let i = 0; i < 50; i++) await (i % 2 === 0 ? two : three).put(`w/${i % 3}`).value(i);
   await two.delete().key('w/0');
   await last;
-  expect(heard).toEqual([...Array.from({ length: 50 }, (_, i) => `w/${i % 3}=${i}`), '-w/0']);
+  expect(received).toEqual([...Array.from({ length: 50 }, (_, i) => `w/${i % 3}=${i}`), '-w/0']);
   await watcher.cancel();
   const again = await three.watch().key('w/1').startRevision('1').create();
   const [first] = (await once(again, 'put')) as [{ value: Buffer }];
@@ -116,7 +116,7 @@ test('a client with all endpoints continues when a member fails', async () => {
   const { leader = '' } = await cluster.untilReady();
   const client = new Etcd3({ hosts: cluster.endpoints.map((endpoint) => `http://${endpoint}`) });
   const watcher = await client.watch().key('after').create();
-  const heard = once(watcher, 'put') as Promise<[{ value: Buffer }]>;
+  const received = once(watcher, 'put') as Promise<[{ value: Buffer }]>;
   await cluster.kill(leader);
   for (;;) {
     const failed = await client
@@ -128,6 +128,6 @@ test('a client with all endpoints continues when a member fails', async () => {
       );
     if (!failed) break;
   }
-  expect((await heard)[0].value.toString()).toBe('all');
+  expect((await received)[0].value.toString()).toBe('all');
   client.close();
 });

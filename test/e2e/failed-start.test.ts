@@ -1,5 +1,5 @@
 /**
- * A start that fails, or that is called off, ends the process: whoever watches over it can only then start it again.
+ * A start that fails, or that is cancelled, ends the process: a supervisor can only then start it again.
  */
 
 import { writeFile } from 'node:fs/promises';
@@ -79,7 +79,7 @@ test('--force-new-cluster without data is rejected', async () => {
   });
 });
 
-test('a member ends when it is asked to, although the service manager has not taken the news that it serves', async () => {
+test('a member ends when it is asked to, although the service manager has not accepted its readiness notification', async () => {
   await withTemporaryDirectory(async (directory) => {
     const program = join(directory, 'systemd-notify');
     await writeFile(program, '#!/bin/sh\nwhile kill -0 $PPID; do sleep 0.1; done\n', { mode: 0o755 });

@@ -1,4 +1,4 @@
-/** Failpoints on one real member, beside crashes: they delay one path while others go on, and let a step fail. */
+/** Failpoints on one real member, beside crashes: they delay one path while others continue, and let a step fail. */
 
 import { join, resolve } from 'node:path';
 import { expect, test, vi } from 'vitest';
@@ -94,13 +94,13 @@ test('delayed watchers count as slow, and lose nothing', () =>
     }
     expect(await metric(server, 'etcd_debugging_mvcc_pending_events_total')).toBeGreaterThan(0);
     await failpoints.disarm('beforeSendWatchResponse');
-    const heard: string[] = [];
+    const received: string[] = [];
     for await (const event of watch) {
-      heard.push(Buffer.from(event.kv.key).toString());
-      if (heard.length === puts.length) break;
+      received.push(Buffer.from(event.kv.key).toString());
+      if (received.length === puts.length) break;
     }
     const inOrder = puts.toSorted((a, b) => a.revision - b.revision);
-    expect(heard).toEqual(inOrder.map(({ key }) => key));
+    expect(received).toEqual(inOrder.map(({ key }) => key));
     await expect.poll(() => metric(server, 'etcd_debugging_mvcc_slow_watcher_total')).toBe(0);
     await expect.poll(() => metric(server, 'etcd_debugging_mvcc_pending_events_total')).toBe(0);
   }));

@@ -1,6 +1,6 @@
 /**
- * A member whose store is on a disk that runs full: it rejects writes, answers reads, and takes writes again when there
- * is room.
+ * A member whose store is on a disk that runs full: it rejects writes, serves reads, and takes writes again when there
+ * is space.
  */
 
 import { existsSync, rmSync } from 'node:fs';
@@ -18,7 +18,7 @@ import { hasMounts } from '../support/tools.ts';
 const PORT = takePorts();
 const MiB = 1024 * 1024;
 const VALUE = 'v'.repeat(50_000);
-/** Many times what there is room for. */
+/** Many times what there is space for. */
 const PUTS_MAX = 1000;
 
 async function countOf(client: Client): Promise<number> {
@@ -70,7 +70,7 @@ test.skipIf(!hasMounts())('writes are rejected while the disk is full, and accep
 });
 
 test.skipIf(!hasMounts() || !hasEtcd())(
-  'a snapshot is saved although there is no room for what LevelDB has in memory',
+  'a snapshot is saved although there is no space for what LevelDB has in memory',
   async () => {
     const files = await SmallFileSystem.mount(64 * MiB);
     const elsewhere = await makeTemporaryDirectory();

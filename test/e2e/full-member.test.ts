@@ -1,5 +1,6 @@
 /**
- * The leader's disk runs full: the others take the writes, its probes name the disk, and it goes on when there is room.
+ * The leader's disk runs full: the others take the writes, its probes name the disk, and it continues when there is
+ * space.
  */
 
 import { mkdirSync, symlinkSync } from 'node:fs';
@@ -12,13 +13,13 @@ import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { startCluster, type TestCluster } from '../support/test-cluster.ts';
 import { hasMounts } from '../support/tools.ts';
 
-/** A probe that has not answered by then gives none. */
+/** The timeout of a probe. */
 const ANSWER_WITHIN_MS = 20_000;
 /** The full member may lead until others notice that it writes nothing. */
 const WRITE_WITHIN_MS = 60_000;
 const MiB = 1024 * 1024;
 const NAMES = ['n1', 'n2', 'n3'];
-/** More than a member holds that cannot write: its log waits for room then. */
+/** More than a member holds that cannot write: its log waits for space then. */
 const PUTS = 24;
 
 interface Answer {
@@ -57,10 +58,10 @@ test.skipIf(!hasMounts())(
           await client.put(`key-${count}`, noise);
         }
         const path = join(directory, full, 'member/wal');
-        const told = `DISK FULL: ${path} (write-ahead log)`;
+        const expected = `DISK FULL: ${path} (write-ahead log)`;
         await expect
           .poll(() => ask(endpoint, '/health'))
-          .toMatchObject({ status: 503, text: expect.stringContaining(told) });
+          .toMatchObject({ status: 503, text: expect.stringContaining(expected) });
         expect(await ask(endpoint, '/readyz')).toMatchObject({
           status: 503,
           text: expect.stringContaining(`[-]disk_writable failed: the disk of the write-ahead log is full: ${path}\n`),

@@ -1,6 +1,6 @@
 /**
  * Ten thousand leases on one stream, kept alive while puts take all that the node can give: none of them ends, and
- * every keepalive is answered with its TTL. The clients are processes of their own that cost little.
+ * every keepalive gets its TTL in response. The clients are processes of their own that cost little.
  */
 
 import { afterEach, beforeEach, expect, test } from 'vitest';

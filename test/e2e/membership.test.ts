@@ -41,14 +41,14 @@ async function sessionWith(cluster: LocalCluster): Promise<Session> {
   };
 }
 
-/** Members come in the order of their ids, which are drawn anew each time. */
+/** Members come in the order of their ids, which are drawn again each time. */
 const inOrder = (_: string, members: string): string => `CLUSTER="${members.split(',').sort().join()}"`;
 
-/** Tried again while the answer is this one, which only time will change. */
+/** Tried again while the response is this one, which only time will change. */
 async function patiently(session: Session, line: string, unlike: RegExp): Promise<string> {
   for (;;) {
-    const answer = await session(line);
-    if (!unlike.test(answer)) return answer;
+    const response = await session(line);
+    if (!unlike.test(response)) return response;
     await sleep(LOOK_AGAIN_MS);
   }
 }
@@ -74,11 +74,11 @@ const REFUSED_AT_FIRST: readonly string[] = [
 async function transcript(server: string | undefined): Promise<readonly string[]> {
   await using cluster = await startCluster({ command: commandOf(server), firstPort: FIRST_PORT });
   const session = await sessionWith(cluster);
-  const told: string[] = [];
-  const say = async (line: string): Promise<void> => void told.push(`${line}: ${await session(line)}`);
+  const outputs: string[] = [];
+  const say = async (line: string): Promise<void> => void outputs.push(`${line}: ${await session(line)}`);
   for (const line of REFUSED_AT_FIRST) await say(line);
-  told.push(await patiently(session, `member add n9 --peer-urls=${url(2)}`, /unhealthy/));
-  told.push(await patiently(session, `member add n4 --learner --peer-urls=${url(7)}`, /unhealthy/));
+  outputs.push(await patiently(session, `member add n9 --peer-urls=${url(2)}`, /unhealthy/));
+  outputs.push(await patiently(session, `member add n4 --learner --peer-urls=${url(7)}`, /unhealthy/));
   await say('member promote n4');
   await say(`member add n5 --learner --peer-urls=${url(5)}`);
   await say('member remove n4');
@@ -89,19 +89,19 @@ async function transcript(server: string | undefined): Promise<readonly string[]
     (await client.memberList()).members.find(({ isLearner }) => isLearner),
     'the learner',
   );
-  told.push(`promoted: ${await patiently(session, `member promote ${id.toString(16)}`, /in sync with leader/)}`);
-  told.push(`once more: ${await session(`member promote ${id.toString(16)}`)}`);
-  // A learner can be promoted before it has published its name. Until then it counts as not started, not as away.
+  outputs.push(`promoted: ${await patiently(session, `member promote ${id.toString(16)}`, /in sync with leader/)}`);
+  outputs.push(`once more: ${await session(`member promote ${id.toString(16)}`)}`);
+  // A learner can be promoted before it has published its name. Until then it counts as not started, not as down.
   await expect.poll(async () => (await client.memberList()).members.map(({ name }) => name)).toContain(learner);
   await cluster.kill(learner);
   // Three voters of four are there: one may go, and then no other whose going would leave one of two.
   const [bystander = '', leads = ''] = await rolesOf(cluster, learner);
-  told.push(`one goes: ${await session(`member remove ${bystander}`)}`);
-  told.push(`and another: ${await session(`member remove ${leads}`)}`);
-  return told;
+  outputs.push(`one goes: ${await session(`member remove ${bystander}`)}`);
+  outputs.push(`and another: ${await session(`member remove ${leads}`)}`);
+  return outputs;
 }
 
-test.skipIf(!hasEtcd())("a follower answers etcdctl's member commands as etcd does", async () => {
+test.skipIf(!hasEtcd())("a follower responds to etcdctl's member commands as etcd does", async () => {
   const ours = await transcript(undefined);
   expect(ours).toEqual(await transcript('etcd'));
 });

@@ -6,7 +6,7 @@ import { takePorts } from '../support/ports.ts';
 import { runProgram } from '../support/run-program.ts';
 import { rolesIn, startCluster } from '../support/test-cluster.ts';
 
-test('a member with a new address serves, and names the command that tells the cluster', async () => {
+test('a member with a new address serves, and names the command that updates the membership', async () => {
   await using cluster = await startCluster();
   const [, { name, dataDir, joining }] = await rolesIn(cluster);
   await cluster.kill(name);

@@ -1,4 +1,4 @@
-/** What a member tells its operator in the log and in the metrics, for events that no other test covers. */
+/** What a member reports to its operator in the log and in the metrics, for events that no other test covers. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
 /**
  * After the worst: a new cluster from a saved snapshot, with `etcdctl snapshot save` at one end and three new members
- * at the other; and one member that goes on alone with what it has.
+ * at the other; and one member that continues alone with what it has.
  */
 
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -129,14 +129,14 @@ test.skipIf(!hasEtcd())(
     }),
 );
 
-test.skipIf(!hasEtcd())('damaged files, used directories and wrong arguments are refused', async () => {
+test.skipIf(!hasEtcd())('corrupt files, used directories and wrong arguments are rejected', async () => {
   const bytes = await readFile(file);
-  const damaged = join(directory, 'damaged.db');
-  await writeFile(damaged, bytes.fill(0x5a, 8192, 8202));
-  const said = await run('restore', damaged, `--data-dir=${join(directory, 'd')}`);
+  const corrupt = join(directory, 'damaged.db');
+  await writeFile(corrupt, bytes.fill(0x5a, 8192, 8202));
+  const said = await run('restore', corrupt, `--data-dir=${join(directory, 'd')}`);
   expect(said.code).toBe(1);
   expect(said.stderr).toContain('expected sha256');
-  const anyway = await run('restore', damaged, '--skip-hash-check', `--data-dir=${join(directory, 'e')}`);
+  const anyway = await run('restore', corrupt, '--skip-hash-check', `--data-dir=${join(directory, 'e')}`);
   expect(anyway.code).toBe(1);
   expect(anyway.stderr).toContain('page 2 is not as it was written');
   const short = join(directory, 'short.db');

@@ -14,8 +14,8 @@ const inLog = (secret: string): string =>
   `{"level":"info","ts":"2026-11-21T12:00:00.000Z","msg":"x","what":"${secret}"}\n`;
 
 test('keys, hashes, tokens and passwords are recognised wherever they are', async () => {
-  const authority = await Authority.make('a CA');
-  const { key } = await authority.issue({ commonName: 'a' });
+  const ca = await Authority.make('a CA');
+  const { key } = await ca.issue({ commonName: 'a' });
   expect(secretsIn(inLog(key))).toHaveLength(1);
   const passwords = new Passwords(BCRYPT_COST_MIN);
   expect(secretsIn(inLog(await passwords.hash('x')))).toHaveLength(1);

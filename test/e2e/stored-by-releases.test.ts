@@ -24,7 +24,7 @@ const STORES = readdirSync(TESTDATA).flatMap((name) => /^(store-.*)\.tar\.gz$/.e
 /** So few entries that there are checkpoints, and that the log goes past the last. */
 const FLAGS = ['--snapshot-count=15'];
 
-/** Starts a member and says what is found in its data directory. Then lets it write, and end in order. */
+/** Starts a member and says what is found in its data directory. Then lets it write, and end gracefully. */
 async function open(dataDir: string): Promise<unknown> {
   const server = await watchraft.start(PORT, dataDir);
   await using client = connect({ endpoints: [server.endpoint], credentials: ROOT });
@@ -55,7 +55,7 @@ test('data of this release is found by the next process', async () => {
 test.each(STORES)('%s opens with all its data', async (name) => {
   await withTemporaryDirectory(async (dataDir) => {
     execFileSync('tar', ['-xzf', join(TESTDATA, `${name}.tar.gz`), '-C', dataDir]);
-    // A member publishes its address for clients anew at each start.
+    // A member publishes its address for clients again at each start.
     const text = readFileSync(join(TESTDATA, `${name}.json`), 'utf8').replace(
       /(?<="clientUrls": \["http:\/\/127\.0\.0\.1:)\d+/,
       String(PORT),

@@ -55,13 +55,13 @@ test('three members serve only clients with a certificate', async () => {
 /** A member's port for members: its version, to whoever shows a certificate; nothing to the others. */
 async function expectPeersOnly(address: Address, { ca, cert, key }: ClusterTls['client']): Promise<void> {
   const version = 'GET /version HTTP/1.0\r\n\r\n';
-  expect(await heard(tlsConnect({ ...address, ca, cert, key }), version)).toContain('"etcdserver"');
-  expect(await heard(tlsConnect({ ...address, ca }), version)).toBe('');
-  expect(await heard(connectTcp(address), version)).toContain('400 Bad Request');
+  expect(await received(tlsConnect({ ...address, ca, cert, key }), version)).toContain('"etcdserver"');
+  expect(await received(tlsConnect({ ...address, ca }), version)).toBe('');
+  expect(await received(connectTcp(address), version)).toContain('400 Bad Request');
 }
 
 /** All that comes until the connection ends, in whatever way. */
-async function heard(socket: Socket, text: string): Promise<string> {
+async function received(socket: Socket, text: string): Promise<string> {
   let all = '';
   socket.on('data', (data) => {
     all += data.toString('latin1');
@@ -113,7 +113,7 @@ test('members with self-made certificates use TLS with each other and with all c
     );
     const certificateOf = ({ dataDir }: Member, side = 'client'): string =>
       readFileSync(join(dataDir, 'fixtures', side, 'cert.pem'), 'utf8');
-    /** Resolves to what is there under k, once the member answers whoever has seen its certificate. */
+    /** Resolves to what is there under k, once the member responds to a client that trusts its certificate. */
     const askedOf = async (member: Member): Promise<string | undefined> => {
       const giveUpAt = Date.now() + READY_WITHIN_MS;
       for (;;) {
@@ -148,7 +148,7 @@ test('members with self-made certificates use TLS with each other and with all c
         await expect(stranger.get('k')).rejects.toThrow();
       }
       const version = 'GET /version HTTP/1.0\r\n\r\n';
-      expect(await heard(connectTcp(first.addresses.peerListen), version)).toContain('400 Bad Request');
+      expect(await received(connectTcp(first.addresses.peerListen), version)).toContain('400 Bad Request');
 
       await first.kill();
       await first.start();

@@ -122,7 +122,7 @@ export class ApiServer {
     });
   }
 
-  /** Events, until the server ends the watch, or whoever listens has heard enough. */
+  /** Events, until the server ends the watch, or the consumer stops. */
   async *watch(path: string, signal: AbortSignal): AsyncGenerator<WatchEvent, void> {
     const asked = request({ ...this.#options('GET', path), signal }).end();
     const [response] = (await once(asked, 'response')) as [NodeJS.ReadableStream];

@@ -1,6 +1,6 @@
 /**
  * Requests that go through most of what a kube-apiserver asks of its store, one after the other. On every store they
- * must be answered alike, but for what is drawn or counted: ids, times, revisions.
+ * must get the same responses, but for what is drawn or counted: ids, times, revisions.
  */
 
 import type { Answer, ApiServer, KubeObject } from './api-server.ts';

@@ -5,7 +5,7 @@ import { LeasedKeys } from '../../src/lease/leased-keys.ts';
 
 /** Neighbours, the extremes, and ids whose bytes end with 0xff or are all 0xff. */
 const IDS = [1n, 2n, 255n, 256n, -1n, 2n ** 63n - 1n, -(2n ** 63n)];
-/** With the id before them, the long keys end on both sides of what a page has room for. */
+/** With the id before them, the long keys end on both sides of what a page has space for. */
 const NAMES: readonly ((n: number) => Key)[] = [
   (n) => `key-${n}`,
   (n) => String.fromCharCode(n % 256, n >> 8),

@@ -109,7 +109,7 @@ test('NOSPACE rejects only requests that add data, until it is disarmed', () => 
   expect(error(machine, put('k', 'w'))).toBeUndefined();
 });
 
-test('CORRUPT rejects changes of keys and leases, but not signing in and disarming', () => {
+test('CORRUPT rejects changes of keys and leases, but not authenticating and disarming', () => {
   const machine = machineOn(new MapBackend());
   machine.apply({ kind: 'leaseGrant', id: 5n, ttl: 600 });
   machine.apply({ kind: 'authUserAdd', name: 'root', passwordHash: 'h', noPassword: false });

@@ -89,15 +89,15 @@ test('blocks that cannot have been saved are rejected', () => {
   const records = new RecordMap();
   const { store } = written(records);
   const [begin, keys, ...rest] = saved(store) as [Bytes, Bytes, ...Bytes[]];
-  const refused = (...blocks: Bytes[]): void => {
+  const rejected = (...blocks: Bytes[]): void => {
     expect(() => restoredStore(records, leases(), blocks)).toThrow(StoreCorruptError);
   };
-  refused(keys);
-  refused(begin, keys.subarray(0, keys.length - 1));
-  refused(begin, Uint8Array.of(9, 1));
+  rejected(keys);
+  rejected(begin, keys.subarray(0, keys.length - 1));
+  rejected(begin, Uint8Array.of(9, 1));
   expect(() => restoredStore(records, new Leases(), [begin, keys, ...rest])).toThrow('have leases that are missing');
   records.mark = { ...records.mark, currentRevision: store.currentRevision - 1 };
-  refused(begin);
+  rejected(begin);
 });
 
 test('keys that come while the index is saved do not make a step longer', () => {

@@ -13,7 +13,7 @@ const put = (key: string, value: string, lease = 0n) =>
   ({ kind: 'put', key, value: bytesOf(value), lease, prevKv: false, ignoreValue: false, ignoreLease: false }) as const;
 const del = (key: string, end?: string) => ({ kind: 'deleteRange', range: { key, end }, prevKv: false }) as const;
 
-/** As a watch upstream tells of it. */
+/** As an upstream watch delivers it. */
 function changeOf({ type, key, main, kv }: Event): KeyValue {
   const change = decodeKeyValue(kv);
   return type === 'put' ? change : { ...change, key, modRevision: main };

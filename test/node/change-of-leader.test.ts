@@ -1,4 +1,4 @@
-/** Writes that are under way while the leader changes: each gets its outcome, and none is carried out twice. */
+/** Writes that are in flight while the leader changes: each gets its outcome, and none is carried out twice. */
 
 import { afterEach, expect, test } from 'vitest';
 import { bytesOf, RequestError } from '../../src/base/index.ts';
@@ -26,7 +26,7 @@ async function started(): Promise<{ leader: MemoryMember; follower: MemoryMember
   await cluster.start();
   const leader = await cluster.leader();
   const [follower, other] = cluster.followers() as [MemoryMember, MemoryMember];
-  // A message takes some time, so that there always is one under way.
+  // A message takes some time, so that there always is one in flight.
   for (const from of cluster.members) {
     for (const to of cluster.members) {
       if (from !== to) cluster.network.setLink(raftId(from.id), raftId(to.id), { delayMsMin: 1, delayMsMax: 40 });
@@ -95,7 +95,7 @@ test.each([0, 1])('a leader hands over to the member that is left when follower 
   expect(left?.node.isLeader).toBe(true);
 });
 
-test('a leader hands over also right after it has begun to count who answers', async () => {
+test('a leader transfers leadership also right after it has begun to count who responds', async () => {
   const { leader } = await started();
   while (leader.node.log.status().progress.filter(({ active }) => active).length > 1) await cluster.pass(1);
   await cluster.settled(leader.node.changes.handOver());

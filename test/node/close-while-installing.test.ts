@@ -1,5 +1,5 @@
 /**
- * A member that is asked to stop while a snapshot takes the place of its state ends in good order, with the snapshot in
+ * A member that is asked to stop while a snapshot replaces its state ends gracefully, with the snapshot in
  * its log.
  */
 

@@ -1,5 +1,5 @@
 /**
- * A member crashes at each moment of a change of members or of the leader. The cluster goes on, all members agree on
+ * A member crashes at each moment of a change of members or of the leader. The cluster continues, all members agree on
  * who is in it, and a change that was confirmed is there.
  */
 

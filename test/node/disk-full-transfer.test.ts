@@ -14,7 +14,7 @@ afterEach(async () => {
   expect(cluster.errors).toEqual([]);
 });
 
-test('it hands over, so that leases end', async () => {
+test('it transfers leadership, so that leases end', async () => {
   const { node } = await cluster.leader();
   const [full] = cluster.followers() as [MemoryMember];
   await cluster.settled(node.leases.grant(7n, 3, NOBODY));

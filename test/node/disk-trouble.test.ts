@@ -10,7 +10,7 @@ import { BackendFailedError } from '../../src/storage/index.ts';
 import { SPARE_RETRY_MS } from '../../src/storage/wal/wal-segment.ts';
 import { MemoryCluster } from '../support/memory-cluster.ts';
 
-/** A pair that fills a third of a log file. */
+/** A key-value that fills a third of a log file. */
 const PAIR = { key: bytesOf('k'), value: new Uint8Array(90_000) };
 
 test('a member whose store cannot be written at the start ends with the cause', async () => {
@@ -25,19 +25,19 @@ test('a member whose store cannot be written at the start ends with the cause', 
   await cluster.end();
 });
 
-test('a member that finds the disk of its log full when it starts rejects writes until there is room', async () => {
+test('a member that finds the disk of its log full when it starts rejects writes until there is space', async () => {
   const cluster = new MemoryCluster(1);
   await cluster.start();
   const member = present(cluster.members[0], 'a member');
   const put = (): Promise<Outcome> =>
     cluster.settled(member.node.propose({ kind: 'put', request: encodeMessage(pb.PutRequest, PAIR) }));
-  // There is room for a file's other half, and none for the next file.
+  // There is space for a file's other half, and none for the next file.
   member.disk.setFreeBytes(0);
   for (let count = 0; count < 2; count++) await put();
   await member.kill();
   await member.start();
   await expect(put()).rejects.toThrow('the log cannot be written');
-  // That may make room.
+  // That may make space.
   const compaction = encodeCompaction({ kind: 'compaction', revision: 2, physical: false });
   expect(await cluster.settled(member.node.propose({ kind: 'compaction', request: compaction }))).toMatchObject({
     ok: true,

@@ -1,5 +1,5 @@
 /**
- * The disk of a member fails, at each of its operations in turn. The member ends or goes on, and leaves nothing open.
+ * The disk of a member fails, at each of its operations in turn. The member ends or continues, and leaves nothing open.
  * Everything that it has acknowledged is there when the disk works again.
  */
 

@@ -9,12 +9,12 @@ import { KnownPeers } from '../../src/node/membership/known-peers.ts';
 import type { PeerAddress, PeerTransport } from '../../src/peer/index.ts';
 import { configurationOf } from '../../src/raft/index.ts';
 
-let told: readonly PeerAddress[] = [];
+let notified: readonly PeerAddress[] = [];
 afterEach(() => {
-  told = [];
+  notified = [];
 });
 
-const transport = { setPeers: (peers: readonly PeerAddress[]) => (told = peers) } as unknown as PeerTransport;
+const transport = { setPeers: (peers: readonly PeerAddress[]) => (notified = peers) } as unknown as PeerTransport;
 
 const memberOf = (
   id: bigint,
@@ -34,24 +34,24 @@ function known(): { peers: KnownPeers; membership: Membership } {
 test('an unknown peer is reached at the address that it gives, until the log has one', () => {
   const { peers, membership } = known();
   peers.met({ id: '3', urls: ['http://says:2380'] });
-  expect(told).toEqual([
+  expect(notified).toEqual([
     { id: '2', urls: ['http://m2:2380'] },
     { id: '3', urls: ['http://says:2380'] },
   ]);
   membership.change({ added: [memberOf(3n)], removed: [], proposal: 0 });
   peers.changed(1);
-  expect(told.find(({ id }) => id === '3')).toEqual({ id: '3', urls: ['http://m3:2380', 'http://says:2380'] });
+  expect(notified.find(({ id }) => id === '3')).toEqual({ id: '3', urls: ['http://m3:2380', 'http://says:2380'] });
   membership.change({ added: [], removed: [3n], proposal: 0 });
   peers.changed(1);
-  expect(told.map(({ id }) => id)).toEqual(['2']);
+  expect(notified.map(({ id }) => id)).toEqual(['2']);
 });
 
 test('removed peers are not accepted, and the number of unknown ones is limited', () => {
   const { peers } = known();
   peers.met({ id: '9', urls: ['http://m9:2380'] });
-  expect(told).toEqual([]);
+  expect(notified).toEqual([]);
   for (let id = 16; id < 100; id++) peers.met({ id: id.toString(16), urls: [] });
-  expect(told).toHaveLength(17);
+  expect(notified).toHaveLength(17);
 });
 
 test('a member that was added and removed is not contacted', () => {
@@ -59,19 +59,19 @@ test('a member that was added and removed is not contacted', () => {
   const data = encodeMembershipChange({ proposal: 0, added: [memberOf(3n)], removed: [] });
   const configuration = configurationOf(['1', '2', '3']);
   peers.logged([{ kind: 'configuration', index: 7, term: 1, configuration, data }]);
-  expect(told.map(({ id }) => id)).toEqual(['3', '2']);
+  expect(notified.map(({ id }) => id)).toEqual(['3', '2']);
   membership.change({ added: [], removed: [3n], proposal: 0 });
   peers.changed(8);
-  expect(told.map(({ id }) => id)).toEqual(['2']);
+  expect(notified.map(({ id }) => id)).toEqual(['2']);
 });
 
 test('a member with a new address is reached there as well, until the log has it', () => {
   const { peers, membership } = known();
   peers.met({ id: '2', urls: ['http://m2:2380'] });
-  expect(told).toEqual([]);
+  expect(notified).toEqual([]);
   peers.met({ id: '2', urls: ['http://moved:2380'] });
-  expect(told).toEqual([{ id: '2', urls: ['http://m2:2380', 'http://moved:2380'] }]);
+  expect(notified).toEqual([{ id: '2', urls: ['http://m2:2380', 'http://moved:2380'] }]);
   membership.setPeerUrls(2n, ['http://moved:2380']);
   peers.changed(1);
-  expect(told).toEqual([{ id: '2', urls: ['http://moved:2380'] }]);
+  expect(notified).toEqual([{ id: '2', urls: ['http://moved:2380'] }]);
 });

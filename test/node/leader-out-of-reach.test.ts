@@ -26,7 +26,7 @@ function put(member: MemoryMember): Promise<Outcome> {
   return member.node.propose({ kind: 'put', request });
 }
 
-test('a write that finds its leader out of reach is kept for the next one', async () => {
+test('a write that finds its leader unreachable is kept for the next one', async () => {
   const { leader, follower } = await started();
   await leader.kill();
   expect(follower.node.leader).toBe(leader.id);
@@ -65,7 +65,7 @@ test('a write is rejected after a while if there is no leader, and has no effect
 
 test('a write during a leadership transfer is kept, at every member, until the transfer has ended', async () => {
   const { leader, follower, other } = await started();
-  // The target hears nothing, so the transfer is under way until it is given up.
+  // The target hears nothing, so the transfer is in progress until it is given up.
   cluster.network.setLink(raftId(leader.id), raftId(follower.id), { isCut: true });
   const moved = leader.node.changes.moveLeader(follower.id).catch((error: unknown) => error);
   await cluster.pass(10);
@@ -89,7 +89,7 @@ test('writes that a leader rejects during a transfer are not sent to it all the 
     put(other).catch(() => ended.push(i));
     await cluster.pass(10);
   }
-  // One at each tick, and those that follow until it is turned away.
+  // One at each tick, and those that follow until it is rejected.
   expect(sent()).toBeGreaterThan(0);
   expect(sent()).toBeLessThanOrEqual(20);
   await leader.kill();
@@ -99,7 +99,7 @@ test('writes that a leader rejects during a transfer are not sent to it all the 
   await cluster.settled(moved);
 });
 
-test('a read that a former leader rejects is asked again once a tick, until the next leader answers', async () => {
+test('a read that a former leader rejects is retried once a tick, until the next leader responds', async () => {
   const { leader, follower, other } = await started();
   await other.kill();
   const ids = [raftId(follower.id), raftId(leader.id)] as const;
@@ -109,8 +109,8 @@ test('a read that a former leader rejects is asked again once a tick, until the 
   const carry = vi.spyOn(cluster.network, 'carry');
   const read = follower.node.readIndex();
   await cluster.pass(3 * TICK_MS);
-  const questions = carry.mock.calls.filter(([{ kind }]) => kind === 'readIndex').length;
+  const requests = carry.mock.calls.filter(([{ kind }]) => kind === 'readIndex').length;
   await cluster.settled(read);
-  expect(questions).toBeGreaterThan(1);
-  expect(questions).toBeLessThanOrEqual(4);
+  expect(requests).toBeGreaterThan(1);
+  expect(requests).toBeLessThanOrEqual(4);
 });

@@ -12,7 +12,7 @@ const VALUE = new Uint8Array(4096);
 test.each([
   [1, 'reads no entries'],
   [3, 'reads its entries'],
-])('a cluster of %i is stopped in good order: the next start %s, and goes on', async (count) => {
+])('a cluster of %i is stopped gracefully: the next start %s, and continues', async (count) => {
   const cluster = new MemoryCluster(count);
   await cluster.start();
   const put = async (keys: number): Promise<void> => {

@@ -146,7 +146,7 @@ test.each([
   [5, 2, 'unhealthy'],
   [4, 1, 'added'],
   [3, 1, 'unhealthy'],
-])('of %i voters %i are away: a further one is %s, a learner is added', async (size, away, outcome) => {
+])('of %i voters %i are down: a further one is %s, a learner is added', async (size, away, outcome) => {
   const some = new MemoryCluster(size, { settings: { proposalTimeoutMs: 1000 } });
   await some.start();
   const { node } = await some.leader();

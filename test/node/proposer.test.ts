@@ -124,7 +124,7 @@ test('the request of an own entry is not decoded again while its caller waits', 
   const [one, other] = [present(log.proposed[0], 'the first'), present(log.proposed[1], 'the second')];
   expect(proposer.own(one.data)).toMatchObject({ id: 100, decoded });
   expect(proposer.own(one.data)?.decoded).toBe(decoded);
-  // In the place of one that was truncated, or from the leader: other bytes, though they be equal or have the same id.
+  // Instead of one that was truncated, or from the leader: other bytes, though they be equal or have the same id.
   expect(proposer.own(Uint8Array.from(one.data))).toBeUndefined();
   expect(proposer.own(one.data.subarray(0))).toBeUndefined();
   expect(proposer.own(new Uint8Array(0))).toBeUndefined();

@@ -20,7 +20,7 @@ const remove: Proposal = {
   request: encodeMessage(pb.DeleteRangeRequest, { key: bytesOf('k') }),
 };
 
-/** A quota over a store of these sizes, and what it has asked for. */
+/** A quota over a store of these sizes, and what it has requested. */
 function worldOf(sizeBytes: number, reclaimableBytes = 0) {
   const world = {
     sizeBytes,

@@ -1,4 +1,4 @@
-/** A member that lacks entries which the others have dropped, and has no room for a snapshot of their state. */
+/** A member that lacks entries which the others have dropped, and has no space for a snapshot of their state. */
 
 import { expect, test, vi } from 'vitest';
 import { bytesOf } from '../../src/base/index.ts';
@@ -10,7 +10,7 @@ import type { OrderedTable } from '../../src/storage/backend/ordered-table.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
 
-/** Has room for the store that is there, and later for others, too. */
+/** Has space for the store that is there, and later for others, too. */
 class FullTables extends MemoryTables {
   isFull = true;
   attempts = 0;
@@ -24,7 +24,7 @@ class FullTables extends MemoryTables {
   }
 }
 
-/** A follower that needs a snapshot, and has no room for it. */
+/** A follower that needs a snapshot, and has no space for it. */
 async function setUp(): Promise<{ cluster: MemoryCluster; member: MemoryMember; tables: FullTables; node: Node }> {
   const cluster = new MemoryCluster(3, { settings: { checkpointEntries: 10 }, catchUpEntries: 5 });
   for (const each of cluster.members) each.tables = new FullTables();
@@ -39,7 +39,7 @@ async function setUp(): Promise<{ cluster: MemoryCluster; member: MemoryMember; 
   return { cluster, member, tables, node };
 }
 
-test('it is sent one less and less often, and soon when there is room', async () => {
+test('it is sent one less and less often, and soon when there is space', async () => {
   const { cluster, member, tables, node } = await setUp();
   await cluster.pass(RESEND_MS_MAX);
   const doublings = Math.log2(RESEND_MS_MAX / RESEND_MS_MIN);

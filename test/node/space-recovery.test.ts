@@ -135,7 +135,7 @@ test('history that fills the memory of one follower is compacted, and no write i
   await cluster.end();
 });
 
-test('NOSPACE stays while the member that raised it is down, and ends when it has room', async () => {
+test('NOSPACE stays while the member that raised it is down, and ends when it has space', async () => {
   const small = { bytesMax: 1, heapBytesMax: 2 ** 30, responseBytesMax: 2 ** 30 };
   let isSmall = true;
   const settingsOf = (id: bigint): { memory?: typeof small } => (isSmall && id === 3n ? { memory: small } : {});

@@ -307,7 +307,7 @@ test('measuring rarely wakes an idle event loop', () => {
   const { metrics } = create(held);
   metrics.watchLoop();
   const delays = Array.from({ length: 6 }, () => {
-    // It was active for 5.1 ms, and had no processor for 5 of these.
+    // It was active for 5.1 ms, and had no CPU for 5 of these.
     held.fireAt(held.now + (held.delayMs ?? 0), 5.1, 5);
     return held.delayMs;
   });

@@ -13,7 +13,7 @@ test('a thread that waits for a core is measured', async () => {
   const others = Array.from({ length: 2 * availableParallelism() }, () => spawn(process.execPath, ['-e', spin]));
   try {
     const before = waitedMs();
-    // Ends as soon as it has been kept waiting, which with twice as many others as processors it is.
+    // Ends as soon as it has been kept waiting, which with twice as many others as cores it is.
     while (waitedMs() <= before) await new Promise((resolve) => setImmediate(resolve));
     expect(waitedMs()).toBeGreaterThan(before);
   } finally {

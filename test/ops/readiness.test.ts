@@ -20,7 +20,7 @@ while True:
     print(manager.recv(100).decode(), flush=True)
 `;
 
-test('the service manager is told that the member is ready', async () => {
+test('the service manager is notified that the member is ready', async () => {
   await withTemporaryDirectory(async (directory) => {
     const path = join(directory, 'notify');
     const manager = spawn('python3', ['-c', MANAGER, path], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -38,7 +38,7 @@ test('the service manager is told that the member is ready', async () => {
   });
 });
 
-test('without a service manager nothing happens; one that does not answer is logged', async () => {
+test('without a service manager nothing happens; one that does not respond is logged', async () => {
   const logger = new MemoryLogger();
   await notifyReady({}, logger);
   expect(logger.entries).toEqual([]);

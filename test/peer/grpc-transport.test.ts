@@ -248,12 +248,12 @@ describe('a peer that does not respond', () => {
     const clock = new SteppedClock();
     const streams: DuplexStream[] = [];
     let responses = false;
-    let heard = 0;
+    let received = 0;
     const port = await serveStreams((stream) => {
       streams.push(stream);
       stream.onMessage((bytes) => {
         const { number, messages } = decodePeerFrame(bytes);
-        heard += messages.length;
+        received += messages.length;
         if (responses) stream.write(encodePeerAck(number));
       });
     });
@@ -267,8 +267,8 @@ describe('a peer that does not respond', () => {
     expect(streams).toHaveLength(2);
     responses = false;
     one.send([heartbeat('1', '2', 1)]);
-    await world.until(() => heard === 1);
-    // The heartbeat's frame was quiet; the link asks when it has nothing to say.
+    await world.until(() => received === 1);
+    // The heartbeat's frame was quiet; an idle link requests an acknowledgement.
     clock.advance(PROBE_MS + SILENCE_MS_MAX + 2 * CHECK_MS);
     await world.until(() => events.includes('disconnected 2'));
     expect(logger.entries.at(-1)).toMatchObject({

@@ -90,7 +90,7 @@ describe('a hello', () => {
     await expectServing();
   });
 
-  test('of a removed member tells it so, also if it looks for one that was replaced', async () => {
+  test('of a removed member notifies it of its removal, also if it looks for one that was replaced', async () => {
     inbox.gone.add('1');
     const frame = encodePeerFrame({ hello: { ...HELLO, to: 3n }, number: 1, messages: [] });
     const end = { code: Status.notFound, text: 'member 1 has been removed from the cluster' };

@@ -15,14 +15,14 @@ import { authority, CertificateFiles, HOSTS, PROTOCOL } from '../support/tls-wor
 let directory: string;
 let world: GrpcWorld;
 let inbox: Inbox;
-let refused: RejectedConnection[];
+let rejected: RejectedConnection[];
 let number = 0;
 
 beforeEach(async () => {
   directory = await makeTemporaryDirectory();
   world = new GrpcWorld();
   inbox = new Inbox();
-  refused = [];
+  rejected = [];
 });
 
 afterEach(async () => {
@@ -70,7 +70,7 @@ async function serve(allowed = ANY, own?: Credentials): Promise<string> {
     allowed,
     objection: addressProblem,
   };
-  const [, port] = await world.serve('2', inbox, { tls, onRejected: (one) => refused.push(one) });
+  const [, port] = await world.serve('2', inbox, { tls, onRejected: (one) => rejected.push(one) });
   return `https://127.0.0.1:${port}`;
 }
 
@@ -85,7 +85,7 @@ test('messages, snapshots and requests use mutual TLS', async () => {
   });
   await one.sendSnapshot(installSnapshot('1', '2'), new TestSnapshot(3));
   expect(await fetchMembers([url], openChannel)).toEqual({ clusterId: CLUSTER_ID, members: [] });
-  expect(refused).toEqual([]);
+  expect(rejected).toEqual([]);
 });
 
 test('members that trust only their issuing CA connect', async () => {
@@ -107,15 +107,15 @@ test.each([
   ['with a name that is not allowed', false, { commonNames: ['three'], hostnames: [] }, /common name "one"/],
   ['with a host that is not allowed', false, { commonNames: [], hostnames: ['a.example'] }, /none of the host names/],
 ])(
-  'a member with a certificate %s is refused, told of, and disturbs nobody',
+  'a member with a certificate %s is rejected, told of, and disturbs nobody',
   async (_, isForeign, allowed, problem) => {
     const url = await serve(allowed);
     const foreign = isForeign ? await Authority.make('another CA') : undefined;
     const logger = new MemoryLogger();
     const one = world.transport('1', { openChannel: await opener('one', foreign), logger });
     one.setPeers([{ id: '2', urls: [url] }]);
-    await world.until(() => refused.length >= 2);
-    for (const { error } of refused) expect(error).toMatch(problem);
+    await world.until(() => rejected.length >= 2);
+    for (const { error } of rejected) expect(error).toMatch(problem);
     expect(inbox.messages).toEqual([]);
     await world.until(() => logger.entries.length > 0);
     expect(logger.entries).toMatchObject([{ level: 'warn', message: 'a peer cannot be reached' }]);
@@ -159,7 +159,7 @@ test('a certificate is valid only from the addresses that it names', async () =>
   const elsewhere = await credentialsOf('one', undefined, ['192.0.2.1']);
   const openChannel = channelOpener(new RealClock(), { credentials: elsewhere, allowed: ANY, verifies: true });
   await expect(fetchMembers([url], openChannel)).rejects.toThrow('no member told');
-  expect(refused[0]?.error).toBe('its certificate is for IP Address:192.0.2.1, which 127.0.0.1 is not');
+  expect(rejected[0]?.error).toBe('its certificate is for IP Address:192.0.2.1, which 127.0.0.1 is not');
   const byName = await credentialsOf('one', undefined, ['localhost']);
   expect(
     await fetchMembers([url], channelOpener(new RealClock(), { credentials: byName, allowed: ANY, verifies: true })),
@@ -175,7 +175,7 @@ test('a member with TLS and one without do not connect', async () => {
   await expect(fetchMembers([url.replace('https:', 'http:')], channelOpener(new RealClock()))).rejects.toThrow(
     'no member told',
   );
-  expect(refused).toMatchObject([{ error: 'plain text on a port that speaks TLS' }]);
+  expect(rejected).toMatchObject([{ error: 'plain text on a port that speaks TLS' }]);
   await expect(fetchMembers([url], channelOpener(new RealClock()))).rejects.toThrow('there are no credentials for TLS');
 });
 
@@ -190,12 +190,12 @@ test.each(['peer.sock', 'für 2.sock'])('members connect over the Unix socket %s
     },
     http: (socket) => socket.destroy(),
     tls: { credentials, clock: world.clock, requireCertificate: true, allowed: ANY, objection: addressProblem },
-    onRejected: (one) => refused.push(one),
+    onRejected: (one) => rejected.push(one),
   });
   await mux.listenAt({ path });
   world.atEnd(() => mux.close());
   const openChannel = await opener('one');
   await new Promise((onClosed) => void openChannel(`unixs://${path}`, { onClosed }));
-  expect(refused).toEqual([]);
+  expect(rejected).toEqual([]);
   expect(accepted).toBe(1);
 });

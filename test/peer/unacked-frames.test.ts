@@ -13,7 +13,7 @@ const URGENT_SHARE = ACK_REQUEST_SHARE * URGENT_UNACKED_BYTES_MAX;
 const BULK_SHARE = ACK_REQUEST_SHARE * BULK_UNACKED_BYTES_MAX;
 const SMALL = { urgent: 10, bulk: 20 };
 
-/** With a first frame that asked at time 0, as every stream has. */
+/** With a first frame that requested an acknowledgement at time 0, as every stream has. */
 function greeted(): UnackedFrames {
   const frames = new UnackedFrames();
   expect(frames.add(1, { urgent: 0, bulk: 0 }, 0)).toBe(true);

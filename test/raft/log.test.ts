@@ -145,7 +145,7 @@ test('the agreeing index is the highest one, at most index, with a term of at mo
 });
 
 /** Two logs of one cluster: they agree up to some index, and no term that one has alone begins before that. */
-test('probing finds the place where two logs agree, in at most as many rounds as there are terms', () => {
+test('probing finds the index where two logs agree, in at most as many rounds as there are terms', () => {
   fc.assert(
     fc.property(TERMS, TERMS, TERMS, (common, mine, theirs) => {
       const base = common.at(-1) ?? 0;

@@ -126,7 +126,7 @@ test('the window is bounded in bytes too', () => {
   expect(ofKind(settle(raft), 'appendEntries').filter(({ to }) => to === '2').length).toBe(3);
 });
 
-test('reads beyond the limit are rejected; one answered heartbeat serves all that wait', () => {
+test('reads beyond the limit are rejected; one acknowledged heartbeat serves all that wait', () => {
   const raft = leader({ readsWaitingMax: 3 });
   const tickets = [raft.readIndex(), raft.readIndex(), raft.readIndex()];
   expect(raft.readIndex()).toBeUndefined();
@@ -383,7 +383,7 @@ test('a follower whose state machine is stuck takes only so much, and continues 
   expect(raft.status().lastIndex).toBe(7);
 });
 
-test('a quiet append moves the commit index and is answered only where the logs do not agree', () => {
+test('a quiet append moves the commit index and gets a response only where the logs do not agree', () => {
   const raft = withTail();
   expect(hear(raft, '2', append(3, [], 3, true))).toEqual([]);
   expect(raft.status()).toMatchObject({ commit: 3 });

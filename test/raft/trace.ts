@@ -23,7 +23,7 @@
  *     drop [1>2 | to 2]            the messages that are on their way
  *     cut 1 2 | isolate 1 | heal   links lose messages when they are delivered
  *     crash 1 | restart 1 | slow 1 (writes wait) | sync 1 [N] (N writes, or all) | fast 1 (writes at once again)
- *     down 1 | up 1                the others are told that their connections to it have closed, or are open again
+ *     down 1 | up 1                the others are notified that their connections to it have closed, or are open again
  *     compact 1 N | save 1 | status [1] | log 1 | quietly COMMAND (shows nothing)
  */
 

@@ -150,7 +150,7 @@ class Walk {
 
   #deliver(message: Message): void {
     const { members } = this.#cluster;
-    // Someone has heard of a member that does not exist yet: it joins.
+    // Someone has learned of a member that does not exist yet: it joins.
     if (!members.has(message.to)) this.#cluster.add(message.to, this.#code.JOINING);
     this.#cluster.deliver(message);
     this.#settle(message.to);

@@ -63,7 +63,7 @@ test.concurrent('more streams than one connection allows are forwarded, and othe
   expect((await client.get('key/', { prefix: true })).count).toBe(streams.length);
 });
 
-test.concurrent('a write whose stream is refused is sent again, and if that fails it is known to have no effect', async () => {
+test.concurrent('a write whose stream is rejected is sent again, and if that fails it is known to have no effect', async () => {
   await using proxy = await GrpcProxy.start(member.server.endpoint);
   await using replica = await replicaBehind(proxy);
   await using client = clientOf(replica);

@@ -17,12 +17,12 @@ function asked(action: pb.DowngradeRequest.DowngradeAction, version: string): st
   }
 }
 
-test.each([VALIDATE, ENABLE])('a downgrade is refused as by etcd: %s', (action) => {
-  const answers = (...versions: readonly string[]): ReadonlySet<string> =>
+test.each([VALIDATE, ENABLE])('a downgrade is rejected as by etcd: %s', (action) => {
+  const responses = (...versions: readonly string[]): ReadonlySet<string> =>
     new Set(versions.map((version) => asked(action, version)));
-  expect(answers('3.6', '3.6.0', '3.6.14-rc.1')).toEqual(new Set(['noDowngrade']));
-  expect(answers('3.5', '3.7', '2.6', '3.8.0')).toEqual(new Set(['invalidDowngradeTarget']));
-  expect(answers('', '3', 'abc', 'v3.6', '3.6.0.0', '3.6-rc')).toEqual(new Set(['badDowngradeVersion']));
+  expect(responses('3.6', '3.6.0', '3.6.14-rc.1')).toEqual(new Set(['noDowngrade']));
+  expect(responses('3.5', '3.7', '2.6', '3.8.0')).toEqual(new Set(['invalidDowngradeTarget']));
+  expect(responses('', '3', 'abc', 'v3.6', '3.6.0.0', '3.6-rc')).toEqual(new Set(['badDowngradeVersion']));
 });
 
 test('a cancellation without a downgrade is rejected', () => {

@@ -5,7 +5,7 @@ import { leaseMethods } from '../../src/rpc/lease.ts';
 import type { CallContext, CallStatus, DuplexStream, Message } from '../../src/wire/index.ts';
 import { FakeMember } from '../support/fake-member.ts';
 import { leasesOf } from '../support/lease-book.ts';
-import { longAnswer } from '../support/long-answer.ts';
+import { longResponse } from '../support/long-response.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { people, testAuth, tokenOf } from '../support/test-auth.ts';
 
@@ -169,7 +169,7 @@ test('a long list of leases is encoded in slices', async () => {
   const ids = Array.from({ length: 20_000 }, (_, i) => BigInt(i + 1) * 461_168_601_427_387n);
   Object.assign(member.leases, { list: async () => ids });
   const { leases, header } = pb.LeaseLeasesResponse.decode(
-    await longAnswer(methodsOf(member), '/etcdserverpb.Lease/LeaseLeases', Uint8Array.of()),
+    await longResponse(methodsOf(member), '/etcdserverpb.Lease/LeaseLeases', Uint8Array.of()),
   );
   expect(leases.map(({ ID }) => BigInt((ID ?? 0).toString()))).toEqual(ids);
   expect(header?.member_id?.toString()).not.toBe('0');
@@ -184,7 +184,7 @@ test('the many keys of a lease are encoded in slices, and are those of one revis
   Object.assign(member.leases, { keysOf: () => keys });
   const { revision } = member;
   const request = pb.LeaseTimeToLiveRequest.encode({ ID: 7, keys: true }).finish();
-  const response = await longAnswer(methodsOf(member), '/etcdserverpb.Lease/LeaseTimeToLive', request, {
+  const response = await longResponse(methodsOf(member), '/etcdserverpb.Lease/LeaseTimeToLive', request, {
     meanwhile: () => {
       const first = keys.firstFrom('');
       if (first !== undefined) leases.detach(first);

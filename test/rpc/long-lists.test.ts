@@ -6,7 +6,7 @@ import type { Clock } from '../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { authMethods } from '../../src/rpc/auth.ts';
 import { FakeMember } from '../support/fake-member.ts';
-import { longAnswer } from '../support/long-answer.ts';
+import { longResponse } from '../support/long-response.ts';
 import { people, testAuth, tokenOf } from '../support/test-auth.ts';
 
 const COUNT = 3600;
@@ -15,7 +15,7 @@ const NAMES: readonly string[] = Array.from({ length: COUNT }, (_, i) => `n\u20a
 
 const ask = (member: FakeMember, name: string, request: Uint8Array = new Uint8Array()): Promise<Uint8Array> => {
   const methods = (clock: Clock) => authMethods({ member, clock, ...testAuth(member) });
-  return longAnswer(methods, `/etcdserverpb.Auth/${name}`, request, { token: tokenOf('root') });
+  return longResponse(methods, `/etcdserverpb.Auth/${name}`, request, { token: tokenOf('root') });
 };
 
 function memberWith(change: (name: string) => AuthRequest): FakeMember {

@@ -165,7 +165,7 @@ test('a holder that locks again gets the same key', async () => {
 test.each([
   ['Lock', (lease: number) => lock('n', lease)],
   ['Campaign', (lease: number) => campaign('n', lease, 'v')],
-])('a second %s that fails leaves the holder its place, and takes a waiting one out', async (_, enter) => {
+])('a second %s that fails leaves the holder in the queue, and removes a waiter', async (_, enter) => {
   for (const lease of [1, 2]) enter(lease);
   await settle();
   member.readIndex = () => Promise.reject(new RequestError('timeout'));
@@ -185,7 +185,7 @@ test('when the lease of the holder goes, the next one holds the lock', async () 
   expect(heldBy(next)).toBe('n/2');
 });
 
-test('a waiting client whose lease ends is told at once, and the others keep waiting', async () => {
+test('a waiting client whose lease ends is notified at once, and the others keep waiting', async () => {
   lock('n', 1);
   await settle();
   const dead = lock('n', 2);
@@ -272,7 +272,7 @@ test('a candidate that campaigns again changes its value', async () => {
   expect(text(now.answer?.kv?.value)).toBe('another');
 });
 
-/** Follows an election; what it has been told, each as 'key value'. */
+/** Follows an election; what it has received, each as 'key value'. */
 function observe(name: string): { readonly call: FakeCall; readonly stream: FakeDuplexStream; told(): string[] } {
   const method = methods.get('/v3electionpb.Election/Observe');
   if (method?.kind !== 'serverStream') throw new Error('Observe is no stream');

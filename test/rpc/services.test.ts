@@ -271,7 +271,7 @@ async function rangeStream(it: Setup, request: object, held = false, context = c
   return streamed;
 }
 
-/** A store of `total` pairs, 'k000' on, each of about `size` bytes. */
+/** A store of `total` key-values, 'k000' on, each of about `size` bytes. */
 function stock(it: Setup, total: number, size: number): RangeOperation[] {
   const seen: RangeOperation[] = [];
   const names = Array.from({ length: total }, (_, i) => `k${String(i).padStart(3, '0')}`);

@@ -48,7 +48,7 @@ test('a client that stops reading', async () => {
   };
   const call = { cancelled: false, onCancelled: () => {} } as unknown as CallContext;
   const [first, second] = written;
-  const answer = Promise.resolve(snapshot.handler(Uint8Array.of(), stream, call));
+  const response = Promise.resolve(snapshot.handler(Uint8Array.of(), stream, call));
   await first?.promise;
   clock.advance(SNAPSHOT_UNREAD_MS_MAX - 1);
   writable();
@@ -59,6 +59,6 @@ test('a client that stops reading', async () => {
   clock.advance(SNAPSHOT_UNREAD_MS_MAX - 1);
   expect(member.closedSnapshots).toBe(0);
   clock.advance(1);
-  await expect(answer).rejects.toMatchObject({ code: 'timeout' });
+  await expect(response).rejects.toMatchObject({ code: 'timeout' });
   expect(member.closedSnapshots).toBe(1);
 });

@@ -20,7 +20,7 @@ test.each(['http', 'https'] as const)('the files of a port are read if it has TL
   else await expect(made).rejects.toThrow('--cert-file /nowhere/cert.pem cannot be read');
 });
 
-test('a port with a certificate of its own making trusts the given authorities, not the public ones', async () => {
+test('a port with a certificate of its own making trusts the given CAs, not the public ones', async () => {
   await withTemporaryDirectory(async (directory) => {
     const url = 'https://127.0.0.1:1';
     const { config } = serve([

@@ -29,8 +29,8 @@ test.each([
   ['others begin at the same time', [{ clusterId: 0xc1n, members: [] }]],
   ['it is the last to start', [{ clusterId: 0xc1n, members: [...FIRST, memberOf(3n, '')] }]],
   ['another cluster is at the addresses', [{ clusterId: 0xbadn, members: [...FIRST, memberOf(3n, 'n3')] }]],
-])('it may if %s', (_, answers) => {
-  expect(() => checkFirstStart(identity, answers)).not.toThrow();
+])('it may if %s', (_, responses) => {
+  expect(() => checkFirstStart(identity, responses)).not.toThrow();
 });
 
 test('a member may not begin a cluster if another member knows that it has started before or was removed', () => {

@@ -11,7 +11,7 @@ test.each([
   [new BackendCorruptError('db', 'a wrong CRC'), true],
   [new StoreCorruptError('a revision is missing'), true],
   [new Error('the port is in use'), false],
-])('only the error of a damaged store names --initial-cluster: %s', async (thrown, names) => {
+])('only the error of a corrupt store names --initial-cluster: %s', async (thrown, names) => {
   const options = { config: serve([]).config, logger: SILENT_LOGGER } as RebuildOptions;
   await expect(startRebuilding(() => Promise.reject(thrown), options)).rejects.toBe(thrown);
   expect(thrown.message.includes('--initial-cluster')).toBe(names);

@@ -33,7 +33,7 @@ interface Written {
   fate: Fate;
 }
 
-/** A place in the order of things. */
+/** A position in the total order. */
 interface Mark {
   readonly index: number;
   readonly revision: number;
@@ -85,7 +85,7 @@ export class Clients {
     else this.read(member);
   }
 
-  /** Asks a member for a write. */
+  /** Sends a write to a member. */
   write(member: SimulatedMember, request: WriteRequest): void {
     const { trace, failed } = this.#options;
     const { life, serving } = member;
@@ -116,7 +116,7 @@ export class Clients {
     this.#reads.delete(life);
   }
 
-  /** Whether everything has been answered. */
+  /** Whether every request has its response. */
   get isQuiet(): boolean {
     return this.#writes.every(({ fate }) => fate !== 'open') && [...this.#reads.values()].every((count) => count === 0);
   }
@@ -236,7 +236,7 @@ export class Clients {
 
   // ---- Reading ----
 
-  /** Asks a server for some range. */
+  /** Reads some range from a server. */
   read(member: Server): void {
     const { failed, prng } = this.#options;
     const { life, serving } = member;
@@ -297,7 +297,7 @@ export class Clients {
     this.#readEnds(life);
     const { history, trace } = this.#options;
     if (error instanceof Error && error.name === 'CallError') {
-      // From a replica that cannot ask its upstream.
+      // From a replica that cannot reach its upstream.
       trace.note(`${life.member.name} > read: ${error.message}`);
       return;
     }

@@ -28,7 +28,8 @@ export const CLUSTER_ID = 0xc1n;
 const WAL_PATH = '/data/member/wal';
 
 /**
- * The errors with which a member hands over to --auto-rejoin. By name, because their classes may be those of a copy.
+ * The errors with which a member passes control to --auto-rejoin. By name, because their classes may be those of a
+ * copy.
  */
 const DATA_ERRORS: readonly string[] = ['DataLostError', 'MemberRemovedError', 'WalCorruptError'];
 
@@ -59,7 +60,7 @@ export interface Surroundings {
   readonly failed: (error: unknown) => void;
   /** The life is about to end, perhaps in the middle of a step. */
   readonly ending: (member: SimulatedMember) => void;
-  /** The life is over: whoever waited for it will hear nothing. */
+  /** The process has ended: its waiting callers get no response. */
   readonly ended: (life: Life) => void;
 }
 
@@ -140,7 +141,7 @@ export class SimulatedMember {
   isToGo = false;
   /** It has been taken out of the cluster. */
   isRemoved = false;
-  /** And has heard of that, and ended. It never starts again. */
+  /** And has learned of that, and ended. It never starts again. */
   hasLeft = false;
   /** Its disk was emptied: it must end, each time that it is started, and be removed. */
   isEmptied = false;
@@ -228,7 +229,7 @@ export class SimulatedMember {
     return { verdict, members: endpoint.members() };
   }
 
-  /** No member is left that could tell it of its removal, so its operator ends it. */
+  /** No member is left that could notify it of its removal, so its operator ends it. */
   retire(): void {
     this.hasLeft = true;
     this.#end('is retired');
@@ -440,9 +441,9 @@ export class SimulatedMember {
     else hear();
   }
 
-  #responds<T>(life: Life, answer: () => Promise<T>): Promise<T> {
+  #responds<T>(life: Life, respond: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#hears(life, () => void answer().then(resolve, reject));
+      this.#hears(life, () => void respond().then(resolve, reject));
     });
   }
 

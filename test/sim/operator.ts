@@ -26,7 +26,7 @@ export interface OperatorOptions {
 export class Operator {
   readonly #options: OperatorOptions;
   #created: number;
-  /** Changes requested and not answered. */
+  /** Changes requested and still without a response. */
   #pending = 0;
 
   constructor(options: OperatorOptions, created: number) {

@@ -19,7 +19,7 @@ export class Trace {
     this.#keepsAll = keepsAll;
   }
 
-  /** `line`: what happened; of one that costs to put together, `summary` must tell it from others. */
+  /** `line`: what happened; of one that costs to put together, `summary` must distinguish it from others. */
   note(line: string | (() => string), summary: string = typeof line === 'string' ? line : ''): void {
     const at = this.#now();
     this.#mix(`${at} ${summary}`);

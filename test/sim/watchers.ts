@@ -292,7 +292,7 @@ export class Watchers {
 
   // ---- What they receive ----
 
-  /** The send loop of the stream: it reads when it is told that there is something, until there is nothing. */
+  /** The send loop of the stream: it reads when it is notified that there is something, until there is nothing. */
   #readLater(stream: Stream): void {
     if (stream.isReading) return;
     stream.isReading = true;
@@ -343,7 +343,7 @@ export class Watchers {
       missing === undefined,
       () => `watcher ${watching.number} is promised everything up to ${revision}, and was not told of ${missing?.main}`,
     );
-    // A watcher that starts in the future is told nothing before.
+    // A watcher that starts in the future receives nothing before.
     watching.cursor = Math.max(watching.cursor, revision + 1);
   }
 

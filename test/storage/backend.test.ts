@@ -131,7 +131,7 @@ test('with too much unwritten data pressure() waits until half of it is written'
   await backend.close();
 });
 
-test('a failed batch ends the backend: the owner is told once, and later calls fail', async () => {
+test('a failed batch ends the backend: the owner is notified once, and later calls fail', async () => {
   const table = new MemoryTable();
   const failures: Error[] = [];
   const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => failures.push(error) });
@@ -363,13 +363,13 @@ test('commits are collected until they are due, large enough, or waited for', as
 
 const NO_SPACE = Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' });
 
-test('with a full disk reads and writes go on in memory, and reach the disk when there is room', async () => {
+test('with a full disk reads and writes continue in memory, and reach the disk when there is space', async () => {
   const clock = new SimulatedClock();
   const table = new MemoryTable();
-  const told: boolean[] = [];
+  const notified: boolean[] = [];
   const backend = await RecordBackend.open(table, {
     onFailure,
-    onSpaceChange: (isFull) => void told.push(isFull),
+    onSpaceChange: (isFull) => void notified.push(isFull),
     clock,
   });
   const put = (main: number): void => {
@@ -381,20 +381,20 @@ test('with a full disk reads and writes go on in memory, and reach the disk when
   put(3);
   table.failWrites(NO_SPACE);
   await expect(backend.checkpoint()).rejects.toThrow('no space left');
-  expect(told).toEqual([true]);
+  expect(notified).toEqual([true]);
   await expect(backend.snapshot(), 'nobody knows how long it would take').rejects.toThrow(BackendFailedError);
   for (let main = 4; main < 10; main++) put(main);
   for (const main of [2, 3, 9]) expect(text(backend.getRecord(main, 0))).toBe(`v${main}`);
 
   clock.advance(DISK_FULL_RETRY_MS);
   await turn();
-  expect(told).toEqual([true]);
+  expect(notified).toEqual([true]);
   table.failWrites(undefined);
   await turn();
   expect(table.get(recordKey(3, 0)), 'it is not looked all the time').toBeUndefined();
   clock.advance(DISK_FULL_RETRY_MS);
   await turn();
-  expect(told).toEqual([true, false]);
+  expect(notified).toEqual([true, false]);
   expect((await backend.checkpoint()).index).toBe(9);
   await backend.close();
   expect(await scanOf(table)).toEqual([2, 3, 4, 5, 6, 7, 8, 9].map((main) => `${main}.0 v${main}`));

@@ -31,7 +31,7 @@ test.each([
   ['that is too short', 'r0000000000002a0000001'],
   ['that is too long', 'r0000000000002a000000010'],
   ['of another kind', 's0000000000002a00000001'],
-])('a key %s is damage', (_, key) => {
+])('a key %s counts as corruption', (_, key) => {
   const value = valueOf(0x2a, 1, false, new Uint8Array(3));
   expect(decodeRecord('r0000000000002a00000001', value)).toBeDefined();
   expect(decodeRecord(key, value)).toBeUndefined();

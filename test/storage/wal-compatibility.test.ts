@@ -73,7 +73,7 @@ async function openFormat1(change: (file: Buffer, sealEnds: readonly number[]) =
   });
 }
 
-test('a segment of format 1 is continued, and a torn tail in it is told from corruption', async () => {
+test('a segment of format 1 is continued, and a torn tail in it is distinguished from corruption', async () => {
   const flip = (file: Buffer, at: number): number => file.writeUInt8(file.readUInt8(at) ^ 1, at);
   const end = (ends: readonly number[], at: number): number => present(ends.at(at), 'a seal');
   expect(await openFormat1(() => undefined)).toBe('clean');

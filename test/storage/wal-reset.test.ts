@@ -56,7 +56,7 @@ test('the log restarts in a small file, and continues in larger ones', async () 
   await found.wal.close();
 });
 
-test('appends before and after a reset in the same turn stay in order', async () => {
+test('appends before and after a reset in the same event-loop iteration stay in order', async () => {
   const { disk, wal } = await opened();
   await Promise.all([
     wal.append(entries(1, 9), hardState(1, 2)),

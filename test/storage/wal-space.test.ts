@@ -122,7 +122,8 @@ test('pending appends wait for space', async () => {
     await wal.append([{ ...entry(at + 1), data: new Uint8Array(1000) }]);
     return at + 1;
   });
-  // One turn's calls are one group, larger than a file. It goes into the first, or waits for one of its own.
+  // One event-loop iteration's calls are one group, larger than a file. It goes into the first, or waits for one of its
+  // own.
   await turn();
   disk.setFreeBytes(1_000_000);
   for (let i = 0; i < 3; i++) {

@@ -49,7 +49,7 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
     return text ?? '';
   };
 
-  describe(`${name}: questions`, () => {
+  describe(`${name}: requests`, () => {
     const asked = async (body: Promise<Uint8Array>): Promise<string> => {
       let text: string | undefined;
       body.then(
@@ -60,7 +60,7 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
       return text ?? '';
     };
 
-    test('are answered, each with its own response', async () => {
+    test('each get their own response', async () => {
       const [one, two] = await pair(world);
       two.inbox.respondTo = async (body) => Buffer.from(`${Buffer.from(body).toString()}!`);
       const all = ['a', 'b', ''].map((text) => asked(one.transport.request('2', Buffer.from(text))));

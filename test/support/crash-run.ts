@@ -22,7 +22,7 @@ export interface CrashOptions {
 }
 
 /**
- * Checkpoints are taken often, and little is kept of what comes before them, so that a member that was away needs a
+ * Checkpoints are taken often, and little is kept of what comes before them, so that a member that was down needs a
  * snapshot.
  */
 const CHECKPOINT_ENTRIES = 50;

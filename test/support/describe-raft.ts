@@ -122,7 +122,7 @@ export function describeSoftState({ role, term, leader }: SoftState): string {
 }
 
 /**
- * The content of a Ready except its messages, one line for each thing. Tickets are left out, because they differ
+ * The content of a Ready except its messages, one line for each thing. Request IDs are left out, because they differ
  * between runs.
  */
 export function describeReady(ready: Ready): string[] {

@@ -16,7 +16,7 @@ const NO_SUCH_NAME = 3;
 /** A resolver that asks this server alone. */
 export async function dnsWith(records: Records): Promise<{ resolver: Resolver } & Disposable> {
   const socket = createSocket('udp4');
-  socket.on('message', (query, from: RemoteInfo) => socket.send(answer(query, records), from.port, from.address));
+  socket.on('message', (query, from: RemoteInfo) => socket.send(respond(query, records), from.port, from.address));
   socket.bind(0, '127.0.0.1');
   await once(socket, 'listening');
   const resolver = new Resolver({ timeout: 2000, tries: 3 });
@@ -25,7 +25,7 @@ export async function dnsWith(records: Records): Promise<{ resolver: Resolver } 
 }
 
 /** RFC 1035, section 4. */
-function answer(query: Buffer, records: Records): Buffer {
+function respond(query: Buffer, records: Records): Buffer {
   const labels: string[] = [];
   let at = 12;
   for (let length = query[at] ?? 0; length > 0; length = query[at] ?? 0) {
@@ -39,7 +39,7 @@ function answer(query: Buffer, records: Records): Buffer {
   header.writeUInt16BE(0x8180 | (found === undefined ? NO_SUCH_NAME : 0), 2);
   header.writeUInt16BE(found?.length ?? 0, 6);
   header.writeUInt32BE(0, 8);
-  const answers = (found ?? []).map((record) => {
+  const responses = (found ?? []).map((record) => {
     const data = kind === 'SRV' ? service(record) : Buffer.from(record.split('.').map(Number));
     const head = Buffer.alloc(12);
     // The name that was asked for, where it stands in the question; the class of the internet; no time to live.
@@ -49,7 +49,7 @@ function answer(query: Buffer, records: Records): Buffer {
     head.writeUInt16BE(data.length, 10);
     return Buffer.concat([head, data]);
   });
-  return Buffer.concat([header, query.subarray(12, at + 5), ...answers]);
+  return Buffer.concat([header, query.subarray(12, at + 5), ...responses]);
 }
 
 function service(record: string): Buffer {

@@ -1,4 +1,4 @@
-/** A member for tests of the services: does what it is told, and remembers what it was asked. */
+/** A member for tests of the services: behaves as configured, and records its calls. */
 
 import { AuthStore } from '../../src/auth/index.ts';
 import { Leases } from '../../src/lease/index.ts';
@@ -56,7 +56,7 @@ export class FakeMember implements Member {
     disks: [{ part: 'store', path: '/data', state: 'writable' }],
   };
 
-  /** Remembers what was asked, and does what `change` does. */
+  /** Records the request, and does what `change` does. */
   change: () => Promise<void> = async () => {};
   readonly changes: MembershipChanges = {
     add: async (peerUrls, isLearner) => {

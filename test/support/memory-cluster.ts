@@ -63,7 +63,7 @@ const SETTINGS: NodeSettings = {
   authTokenTtlMs: 300_000,
 };
 
-/** A clock that can jump, as it does for processes that were stopped: their timers fire when they go on. */
+/** A clock that can jump, as it does for processes that were stopped: their timers fire when they continue. */
 class JumpingClock extends SimulatedClock {
   #sleptMs = 0;
 

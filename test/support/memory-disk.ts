@@ -239,7 +239,7 @@ export class MemoryDisk implements Disk {
     };
   }
 
-  /** The bytes of a file, durable or not, to look at and to damage. */
+  /** The bytes of a file, durable or not, to inspect and to corrupt. */
   bytesOf(path: string): Bytes {
     return this.#inode(path).current.bytes;
   }

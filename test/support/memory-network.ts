@@ -104,7 +104,8 @@ export class MemoryNetwork {
       const notice = (other: MemoryPeers): void => other.setDown(id, !this.#members.has(id));
       for (const other of this.#members.keys()) this.#passLater(id, other, notice);
     }
-    for (const pair of this.#connections) if (pair.split(' ').includes(id)) this.#connections.delete(pair);
+    for (const connection of this.#connections)
+      if (connection.split(' ').includes(id)) this.#connections.delete(connection);
     this.#breakSnapshots((from, to) => from === id || to === id);
   }
 

@@ -34,7 +34,7 @@ export class MemorySnapshot {
   /** Resolves when the receiver is done with all of it. */
   async run(chunks: AsyncIterable<Bytes>, receiver: PeerReceiver): Promise<void> {
     const iterator = chunks[Symbol.asyncIterator]();
-    const answer = this.#receive(receiver);
+    const response = this.#receive(receiver);
     let crc = 0;
     try {
       for (;;) {
@@ -46,14 +46,14 @@ export class MemorySnapshot {
         this.#chunks.push(next.value);
       }
       this.#chunks.finish(crc);
-      await this.#within(SNAPSHOT_INSTALL_MS_MAX, answer);
+      await this.#within(SNAPSHOT_INSTALL_MS_MAX, response);
     } finally {
       this.#chunks.fail(new Error('the sender of the snapshot has broken off'));
       void iterator.return?.().then(undefined, () => {});
     }
   }
 
-  /** The connection is gone: neither side hears of the other any more. */
+  /** The connection is gone: neither side learns of the other any more. */
   break(): void {
     this.#interruption.interrupt(new Error('the connection broke'));
   }

@@ -41,7 +41,7 @@ export async function npmRegistry(): Promise<NpmRegistry> {
   };
 }
 
-/** Answers with all versions of a package that the project uses, and where each is. */
+/** Responds with all versions of a package that the project uses, and where each is. */
 function describe(
   name: string,
   packages: Readonly<Record<string, Locked>>,

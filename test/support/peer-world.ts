@@ -90,7 +90,7 @@ export class Inbox implements PeerReceiver {
     return this.takeSnapshot(message, chunks);
   }
 
-  /** Answers a request. */
+  /** Responds to a request. */
   respondTo: (body: Bytes) => Promise<Bytes> = async (body) => body;
 
   respond(body: Bytes): Promise<Bytes> {

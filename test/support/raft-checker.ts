@@ -40,7 +40,7 @@ export class RaftChecker implements ClusterObserver {
   readonly #commitSeen = new Map<string, number>();
   readonly #digests = new Map<number, number>();
   readonly #refused = new Set<string>();
-  /** 'member/life/ticket' -> the highest committed index when the read was asked for. */
+  /** 'member/life/request ID' -> the highest committed index when the read was requested. */
   readonly #reads = new Map<string, number>();
   readonly #forwarded = new Map<string, readonly string[]>();
   /** 'member/life' -> index -> the term that the member, as leader, was promised for a proposal. */

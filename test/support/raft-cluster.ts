@@ -2,7 +2,7 @@
  * A Raft cluster in memory, moved by hand: every message, every disk write and every applied entry waits until somebody
  * lets it through. The traces (test/raft/trace.ts) and the random walk (test/raft/walk.ts) are two ways of moving it.
  *
- * A member's disk holds what was synced; a crash loses the writes under way and the state machine's progress since it
+ * A member's disk holds what was synced; a crash loses the writes in flight and the state machine's progress since it
  * was last saved. The state machine is a digest over everything applied: equal digests at an index mean equal
  * histories.
  */
@@ -30,7 +30,7 @@ export interface MachineState {
   readonly digest: number;
 }
 
-/** Hears of everything that happens. All are called at the moment of the event. */
+/** Learns of everything that happens. All are called at the moment of the event. */
 export interface ClusterObserver {
   /** A Ready was taken; nothing of it is done yet. */
   onReady(member: ClusterMember, ready: Ready): void;
@@ -47,7 +47,7 @@ export function digestOf(text: string, seed = 0x811c9dc5): number {
   return hash >>> 0;
 }
 
-/** The content of an entry, without its place. */
+/** The content of an entry, without its index and term. */
 export function contentOf(entry: Entry): string {
   return entry.kind === 'normal' ? String.fromCharCode(...entry.data) : JSON.stringify(entry.configuration);
 }
@@ -58,7 +58,7 @@ export class ClusterMember {
   raft: Raft | undefined;
   /** The synced part of the disk. */
   stored: Stored;
-  /** Writes under way, oldest first. */
+  /** Writes in flight, oldest first. */
   writes: Write[] = [];
   /** Handed out for applying, not applied yet. */
   toApply: Entry[] = [];
@@ -199,7 +199,7 @@ export class RaftCluster {
     member.running.appliedTo(member.machine.index);
   }
 
-  /** Makes the machine's state durable, unless it came by a snapshot whose write is still under way. */
+  /** Makes the machine's state durable, unless it came by a snapshot whose write is still in flight. */
   save(id: MemberId): void {
     const member = this.member(id);
     if (member.writes.every((write) => write.snapshot === undefined)) member.saved = member.machine;

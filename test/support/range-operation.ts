@@ -1,7 +1,7 @@
 import { type Key, rangeOf } from '../../src/base/index.ts';
 import type { RangeOperation } from '../../src/mvcc/index.ts';
 
-/** A read of a range as a request asks that says nothing else, but for `options`. */
+/** A range read with the defaults of a request, except for `options`. */
 export function rangeOperation(key: Key, end: Key = '', options: Partial<RangeOperation> = {}): RangeOperation {
   return {
     kind: 'range',

@@ -27,7 +27,7 @@ export class RawHttp2 {
   #input: Buffer = Buffer.alloc(0);
   #wake: (() => void)[] = [];
   #isClosed = false;
-  /** Streams that answered bytes are counted of. */
+  /** The streams whose response bytes are counted. */
   readonly #dataBytes = new Map<number, number>();
 
   private constructor(socket: net.Socket) {

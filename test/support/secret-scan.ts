@@ -4,7 +4,7 @@ import { afterAll, expect } from 'vitest';
 import { onServerOutput } from '../../cluster/process/server-output.ts';
 import { secretsIn } from './secrets.ts';
 
-/** A secret may come in two pieces. */
+/** A secret may come in two chunks. */
 const PIECE_CHARACTERS = 500;
 
 const found: string[] = [];

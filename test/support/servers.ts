@@ -13,7 +13,7 @@ import { hasTools } from './tools.ts';
 export interface TargetOptions {
   /** Beside those that every server of a test has. */
   readonly flags?: readonly string[];
-  /** If it speaks TLS: how it is asked. */
+  /** If it speaks TLS: the options to connect with. */
   readonly tls?: ClientTls;
 }
 

@@ -13,7 +13,7 @@ const isBefore = (a: Pending, b: Pending): boolean => a.at < b.at || (a.at === b
 export class SimulatedClock implements Clock {
   #now = 0;
   #order = 0;
-  /** A binary heap: the earliest is the first, and each is before the two at twice its place. */
+  /** A binary heap: the earliest is the first, and each is before the two at twice its index. */
   readonly #heap: Pending[] = [];
   /** How many timers have fired. */
   fired = 0;

@@ -1,4 +1,4 @@
-/** A clock whose time stands still until it is moved, but whose turns of the event loop end as they do in reality. */
+/** A clock whose time stands still until it is moved, but whose event-loop iterations end as they do in reality. */
 
 import { type Clock, type Timer } from '../../src/base/index.ts';
 import { SimulatedClock } from './simulated-clock.ts';

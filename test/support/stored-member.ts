@@ -55,7 +55,7 @@ export class StoredMember extends FakeMember {
   }
 
   override async propose({ kind, request, by, caller }: Proposal): Promise<Outcome> {
-    // As if through a log: the answer is not there in the same breath.
+    // As if through a log: the response is asynchronous.
     await Promise.resolve();
     if (caller?.cancelled === true) throw new RequestError('timeout');
     const asked = machineRequest(kind, request);

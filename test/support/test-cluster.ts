@@ -11,7 +11,7 @@ export type TestCluster = LocalCluster & AsyncDisposable;
 
 /**
  * The leader stays although a busy machine lets it stand still for seconds. Otherwise a write would fail now and then,
- * because it was under way to a leader that was replaced.
+ * because it was in flight to a leader that was replaced.
  */
 const STEADY = ['--heartbeat-interval=100', '--election-timeout=6000'];
 

@@ -1,4 +1,4 @@
-/** A port that speaks TLS, with an authority of its own, and clients of all kinds for it. */
+/** A port that speaks TLS, with a CA of its own, and clients of all kinds for it. */
 
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ import { GRPC_OPTIONS } from './grpc-options.ts';
 import { MemoryLogger } from './memory-logger.ts';
 
 export const ECHO = '/test.Test/Echo';
-/** Answers with the common name of the client. */
+/** Responds with the common name of the client. */
 export const WHO = '/test.Test/Who';
 
 export const HOSTS = ['127.0.0.1', 'localhost'];
@@ -92,7 +92,7 @@ export async function serveTls(options: ServeOptions): Promise<TlsPort> {
 }
 
 export async function plainPort(
-  onRejected: (refused: RejectedConnection) => void,
+  onRejected: (rejected: RejectedConnection) => void,
   methods: Readonly<Record<string, Method>> = {},
   wire: WireKind = 'native',
 ): Promise<ClientPort> {
@@ -158,12 +158,12 @@ export async function askPlain(port: number, text: string): Promise<string> {
 }
 
 async function peerConnected(socket: Socket, text: string): Promise<string> {
-  let heard = '';
+  let received = '';
   socket.on('data', (data) => {
-    heard += data.toString('latin1');
+    received += data.toString('latin1');
   });
   const closed = once(socket, 'close');
   socket.write(text);
   await closed;
-  return heard;
+  return received;
 }

@@ -49,7 +49,7 @@ function isAllThere(missing: readonly string[]): boolean {
 }
 
 /**
- * Whether tests with containers are asked for (the variable WATCHRAFT_COMPOSE is set): they take minutes. Throws if
+ * Whether tests with containers are requested (the variable WATCHRAFT_COMPOSE is set): they take minutes. Throws if
  * they are and there is no Docker engine with Compose v2.
  */
 export function hasCompose(): boolean {

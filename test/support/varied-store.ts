@@ -105,11 +105,11 @@ async function leaseOf(client: Client, id: bigint): Promise<unknown> {
 
 async function alarm(client: Client, action: etcdserverpb.AlarmRequest.AlarmAction): Promise<unknown> {
   const request = { action, memberID: 1, alarm: etcdserverpb.AlarmType.NOSPACE };
-  const answer = await client.raw(
+  const response = await client.raw(
     '/etcdserverpb.Maintenance/Alarm',
     etcdserverpb.AlarmRequest.encode(request).finish(),
   );
-  return JSON.parse(JSON.stringify(etcdserverpb.AlarmResponse.decode(answer).alarms));
+  return JSON.parse(JSON.stringify(etcdserverpb.AlarmResponse.decode(response).alarms));
 }
 
 /**

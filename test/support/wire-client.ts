@@ -6,7 +6,7 @@ import * as grpc from '@grpc/grpc-js';
 export interface Answer {
   readonly code: number;
   readonly message: string;
-  /** The message or messages of the answer, in order. */
+  /** The message or messages of the response, in order. */
   readonly messages: readonly Buffer[];
 }
 
@@ -30,7 +30,7 @@ export class WireClient {
     });
   }
 
-  /** Never rejects: an error is an answer as well. */
+  /** Never rejects: an error is a response as well. */
   unary(
     method: string,
     request: Uint8Array,

@@ -88,7 +88,7 @@ export class WireFixture {
   }
 }
 
-/** Waits until METHOD, which must be `echo`, answers as that of a server in order does. */
+/** Waits until METHOD, which must be `echo`, responds as on a healthy server. */
 export async function expectServing({ client }: Running): Promise<void> {
   const messages = [bytes('still there?')];
   expect(await client.unary(METHOD, bytes('still there?'))).toEqual({ code: 0, message: '', messages });

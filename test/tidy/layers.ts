@@ -53,7 +53,7 @@ const ONLY: Readonly<Record<string, readonly string[]>> = {
 
 const PURE = new Set(['base', 'tree', 'failover', 'raft', 'mvcc', 'watch', 'lease', 'auth', 'machine']);
 
-/** A library is met in one place, behind a port of ours; elsewhere nobody knows it. */
+/** The folders that may import each library. All others use an interface of ours. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   '@grpc/grpc-js': ['wire', 'client'],
   '@node-rs/crc32': ['codec'],

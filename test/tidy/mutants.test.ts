@@ -1,4 +1,4 @@
-/** A mutant of the simulation is a changed text of src, so a change of src may leave it without its place. */
+/** A mutant of the simulation is a changed text of src, so a change of src may remove the text that it replaces. */
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';

@@ -23,7 +23,7 @@ export interface Source {
   readonly comments: string;
 }
 
-/** A broken rule and its place. */
+/** A broken rule and its location. */
 export interface Violation {
   readonly path: string;
   /** Counted from 1. */

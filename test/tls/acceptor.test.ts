@@ -208,7 +208,7 @@ describe('a client must show a certificate', () => {
 });
 
 describe('who does not speak TLS', () => {
-  test('gets a response if it speaks HTTP, and is cut off otherwise', async () => {
+  test('gets a response if it speaks HTTP, and is disconnected otherwise', async () => {
     await using port = await serve();
     const other = await dial(port.port);
     expect(await askPlain(port.port, 'GET /hello HTTP/1.1\r\n\r\n')).toBe(
@@ -261,7 +261,7 @@ describe('who does not speak TLS', () => {
   });
 });
 
-test('a TLS client on a plain port is cut off and reported', async () => {
+test('a TLS client on a plain port is disconnected and reported', async () => {
   const rejected: unknown[] = [];
   const port = await plainPort((one) => rejected.push(one));
   const { port: number } = await port.listen('127.0.0.1', 0);
@@ -278,7 +278,7 @@ test('a client that rejects the certificate is reported', async () => {
   expect(await askHttp(port.port)).toMatch(/hello$/);
 });
 
-test.skipIf(!hasTools('curl'))('a client that tells why it rejects the certificate is reported with that', async () => {
+test.skipIf(!hasTools('curl'))('a client that says why it rejects the certificate is reported with that', async () => {
   await using port = await serve();
   const { path: other } = server.write('another-ca', (await Authority.make('another CA')).cert);
   const { code } = await runProgram('curl', ['--silent', '--cacert', other, `https://127.0.0.1:${port.port}`]);

@@ -116,7 +116,7 @@ test('a certificate is found behind others in its file', async () => {
   });
 });
 
-test.skipIf(!hasTools('openssl'))('PKCS#12 and PKCS#7 are told from what is wanted', async () => {
+test.skipIf(!hasTools('openssl'))('PKCS#12 and PKCS#7 are recognized as the wrong formats', async () => {
   const openssl = (args: readonly string[]): Buffer =>
     execFileSync('openssl', args, { stdio: ['ignore', 'pipe', 'pipe'] });
   await withFiles({ ...issued }, ({ cert, key }) => {

@@ -138,7 +138,7 @@ describe('a revocation list', () => {
     }
   });
 
-  test.each(['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'])('is not escaped where %s names the authority', async (name) => {
+  test.each(['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'])('is not escaped where %s names the CA', async (name) => {
     vi.stubEnv(name, files().write('ca', root.cert).path);
     onTestFinished(() => void vi.unstubAllEnvs());
     const credentials = new Credentials({

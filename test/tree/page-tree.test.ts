@@ -65,7 +65,7 @@ function sortedEntries(map: ReadonlyMap<Key, number>, from: Key, end: Key): [Key
   return [...map].filter(([key]) => key >= from && key < end).sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** Keys that begin alike, or do not; that end where others go on; that are longer than a page has room for. */
+/** Keys that begin alike, or do not; that end where others continue; that are longer than a page has space for. */
 const NAMES: readonly ((n: number) => Key)[] = [
   (n) => String(n).padStart(4, '0'),
   (n) => `/registry/pods/namespace-${n % 7}/pod-${n}`,

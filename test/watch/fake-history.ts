@@ -29,10 +29,10 @@ export class FakeHistory implements History {
     const main = this.currentRevision + 1;
     const events: Event[] = [];
     for (const change of changes) {
-      const pair = this.#live.get(change.key);
-      if (change.type === 'delete' && pair === undefined) continue;
-      const event = this.#change(change, pair, main, events.length);
-      if (pair !== undefined) this.#previous.set(event, pair.kv);
+      const kv = this.#live.get(change.key);
+      if (change.type === 'delete' && kv === undefined) continue;
+      const event = this.#change(change, kv, main, events.length);
+      if (kv !== undefined) this.#previous.set(event, kv.kv);
       events.push(event);
     }
     if (events.length === 0) return events;

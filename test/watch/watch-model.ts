@@ -26,7 +26,7 @@ export interface World {
   compact(revision: number): void;
 }
 
-/** Time goes by in such steps, and a turn of the event loop takes as long. */
+/** Time goes by in such steps, and an event-loop iteration takes as long. */
 const STEP_MS = 5;
 
 interface Received {

@@ -60,7 +60,7 @@ function results(change: Partial<Results> = {}): Results {
   };
 }
 
-test('the report tells what happened when, and what was found', () => {
+test('the report says what happened when, and what was found', () => {
   const text = report(results());
   expect(text).toContain('# Chaos run: FAILED');
   expect(text).toContain('Longest time without an acknowledged write: 1.23 s, from  0:03.0.');

@@ -96,7 +96,7 @@ describe('writes', () => {
     expect(texts(checkWrites(operations, log))).toEqual(['3 was not to be swapped in, and is there at revision 5']);
   });
 
-  test('an unanswered write may be there, or not, but not twice', () => {
+  test('a write without a response may be there, or not, but not twice', () => {
     const unknown = unanswered(put('a', '1', [0, 0]));
     expect(texts(checkWrites([unknown], logOf([wrote('a', '1')])))).toEqual([]);
     expect(texts(checkWrites([unknown], logOf()))).toEqual([]);
@@ -105,14 +105,14 @@ describe('writes', () => {
     ]);
   });
 
-  test('an unanswered delete may be there, one that was never requested may not', () => {
+  test('a delete without a response may be there, one that was never requested may not', () => {
     const twice = logOf([wrote('a', '1')], [deleted('a')]);
     const first = put('a', '1', [0, 1], 2);
     expect(texts(checkWrites([first, unanswered(del('a', false, [2, 2]))], twice))).toEqual([]);
     expect(texts(checkWrites([first], twice))).toEqual(['a was deleted 0 times, perhaps 0; there are 1']);
   });
 
-  test('a part of an unanswered transaction', () => {
+  test('a part of a transaction without a response', () => {
     const half = logOf([wrote('a', '2')], [wrote('b', '2')]);
     expect(texts(checkPairs([unanswered(pair('a', 'b', '2', [0, 0]))], half))).toEqual([
       'revision 2 has put a = 2, of a transaction of put a = 2, put b = 2',
@@ -125,7 +125,7 @@ describe('reads', () => {
   const log = logOf([wrote('a', '1')], [wrote('a', '2')], [deleted('a')]);
   const writes = [put('a', '1', [0, 1], 2), put('a', '2', [2, 3], 3), del('a', true, [4, 5], 4)];
 
-  test('answers that match their revision, and are new enough', () => {
+  test('responses that match their revision, and are new enough', () => {
     const reads = [
       read('a', '1', [1.5, 1.8], 2),
       read('a', '2', [2.5, 2.6], 3),
@@ -154,7 +154,7 @@ describe('reads', () => {
     ]);
   });
 
-  test('a serializable answer that matches no revision', () => {
+  test('a serializable response that matches no revision', () => {
     const wrong = { ...read('a', '7', [6, 7], 3), serializable: true };
     expect(texts(checkReads([...writes, wrong], log))).toHaveLength(1);
   });
@@ -241,7 +241,7 @@ describe('watches', () => {
     expect(judged(toldOf(log, [2, 3, 4, 5], { failure: 'no more' }))).toEqual(['w: its watch ended: no more']);
   });
 
-  test('previous pairs', () => {
+  test('previous key-values', () => {
     const told = (previous: number): ReturnType<typeof toldOf> =>
       toldOf(log, [2, 3, 4, 5], { previous: [{ revision: 4, key: 'a', previous }] });
     expect(judged(told(2))).toEqual([]);

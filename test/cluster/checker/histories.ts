@@ -87,7 +87,7 @@ export function logOf(...revisions: readonly (readonly LoggedEvent[])[]): Revisi
   return log;
 }
 
-/** A watcher that was told these revisions, of those in the log. */
+/** A watcher that received these revisions, of those in the log. */
 export function toldOf(
   log: RevisionLog,
   revisions: readonly number[],

@@ -6,7 +6,7 @@ const texts = ({ findings }: Check): readonly string[] => findings.texts;
 
 const life: LeaseLife = { id: 7n, keys: ['a', 'b'], aliveUntil: 5000 };
 
-/** Both keys are put at revision 2, and what follows is told a second apart from `at` on. */
+/** Both keys are put at revision 2, and what follows is delivered a second apart from `at` on. */
 function told(at: number, ...revisions: (readonly string[])[]): RevisionLog {
   const log = new RevisionLog();
   log.add('w', 2, [wrote('a', '1'), wrote('b', '1')], 1000);

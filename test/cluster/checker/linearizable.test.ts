@@ -109,7 +109,7 @@ test('each key is judged alone', () => {
   expect(count).toBe(4);
 });
 
-test("beyond the limit the answer is 'undecided'", () => {
+test("beyond the limit the result is 'undecided'", () => {
   const puts = Array.from({ length: 12 }, (_, i) => put('k', `v${i}`, [i, 100 + i]));
   const key = new Map([['k', [...puts, read('k', undefined, [200, 201])]]]);
   const small = checkLinearizable(key, 50);

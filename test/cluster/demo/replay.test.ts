@@ -99,7 +99,7 @@ describe('planted faults are found', () => {
     expect(findingsOf(events.toSpliced(at, 0, ...events.slice(at, at + 1)), store)).not.toEqual([]);
   });
 
-  test.each(events.slice(1).map((_, at) => [at]))('events %i and the next change places', (at) => {
+  test.each(events.slice(1).map((_, at) => [at]))('events %i and the next are swapped', (at) => {
     const swapped = events.toSpliced(at, 2, ...events.slice(at, at + 2).toReversed());
     expect(findingsOf(swapped, store)).not.toEqual([]);
   });

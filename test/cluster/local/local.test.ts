@@ -146,7 +146,7 @@ test('gauges are read from the text of /metrics, with labels or without', () => 
   expect(gaugesOf(text)).toEqual({ watchers: 12, slowWatchers: 3, pendingEvents: 0, snapshotsReceived: 3 });
 });
 
-test('a second shell gets answers and errors', () =>
+test('a second shell gets responses and errors', () =>
   withTemporaryDirectory(async (directory) => {
     const control = await serveControl(directory, (words) =>
       words[0] === 'fail' ? Promise.reject(new Error('it cannot be')) : Promise.resolve(words.join('+')),

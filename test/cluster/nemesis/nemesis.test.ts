@@ -150,23 +150,23 @@ test('a reset reaches every link', async () => {
 
 test('the schedule is carried out and reported', async () => {
   const puppets = new Puppets();
-  const told: string[] = [];
+  const notified: string[] = [];
   const schedule = [
     { fault: { kind: 'kill', target: 'leader' }, atMs: 5, forMs: 5 },
     { fault: { kind: 'pause', target: 0 }, atMs: 20, forMs: 5 },
   ] as const;
-  await torment(puppets, schedule, new AbortController().signal, (text) => told.push(text));
-  expect(told).toEqual(['kill n2, the leader', 'over: kill n2, the leader', 'pause n1', 'over: pause n1']);
+  await torment(puppets, schedule, new AbortController().signal, (text) => notified.push(text));
+  expect(notified).toEqual(['kill n2, the leader', 'over: kill n2, the leader', 'pause n1', 'over: pause n1']);
   expect(puppets.deeds).toEqual(['kill n2', 'start n2', 'pause n1', 'resume n1']);
 });
 
 test('a learner joins, is promoted when it has caught up, and is removed', async () => {
   const puppets = new Puppets();
-  const told: string[] = [];
+  const notified: string[] = [];
   const schedule = [{ fault: { kind: 'join' }, atMs: 0, forMs: 5 }] as const;
-  await torment(puppets, schedule, new AbortController().signal, (text) => told.push(text));
+  await torment(puppets, schedule, new AbortController().signal, (text) => notified.push(text));
   expect(puppets.deeds).toEqual(['add n4', 'promote n4', 'remove n4']);
-  expect(told).toEqual(['n4 joins as a learner', 'over: n4 joins as a learner', 'n4 has a vote', 'n4 is removed']);
+  expect(notified).toEqual(['n4 joins as a learner', 'over: n4 joins as a learner', 'n4 has a vote', 'n4 is removed']);
   expect([...puppets.states.keys()]).toEqual(['n1', 'n2', 'n3']);
 });
 

@@ -11,7 +11,7 @@ import { del, differs, type Fields, noted, put, range, type Step, type Transcrip
  *     c        4       10         3      a
  *     d        5        5         1      m
  *     e        6        6         1      (empty)
- *     f       11       11         1      k         (deleted and made anew)
+ *     f       11       11         1      k         (deleted and created again)
  */
 const sixKeys: readonly Step[] = [
   put('a', 'x'),
@@ -105,7 +105,7 @@ const rejected: readonly Step[] = [
   noted('no key is worse than an unknown sort', range('', { sort_order: 7 })),
   differs('unknownSort', range('a', { sort_order: 7 })),
   differs('unknownSort', range('a', { sort_order: -1 })),
-  // An unknown target makes etcd 3.4 end itself, so it cannot be asked for one.
+  // An unknown target makes etcd 3.4 end itself, so none is sent.
   noted('worse than a revision of the future', differs('unknownSort', range('a', { sort_order: 3, revision: 99 }))),
   range('a', { revision: 99, serializable: true }),
   range('a', { revision: 99, count_only: true }),

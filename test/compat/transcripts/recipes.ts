@@ -27,7 +27,7 @@ const everything = (): Step => range('\0', { range_end: '\0' });
 /** The response to a call that has waited for it, and how the call ended. */
 const answered = (stream: string): Step => ({ kind: 'read', stream, until: { end: true } });
 
-/** A watch that tells when those who are to wait stand in line. */
+/** A watch that shows when the waiters are queued. */
 const onlooker = (name: string): readonly Step[] => [
   open('line'),
   create('line', { key: `${name}/`, range_end: `${name}0` }),

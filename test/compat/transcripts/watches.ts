@@ -1,4 +1,4 @@
-/** Watch: making and ending watches, what they are told while they keep up, and what is rejected. */
+/** Watch: making and ending watches, what they receive while they keep up, and what is rejected. */
 
 import {
   cancel,
@@ -244,7 +244,7 @@ export const watches: readonly Transcript[] = [
     ],
   },
   {
-    // Since 3.5 etcd does not answer: who asks waits in vain.
+    // Since 3.5 etcd does not respond, so the client waits for ever.
     upToMinor: 4,
     name: 'watch: progress of a stream with no watches',
     anywhere: true,

@@ -73,7 +73,7 @@ describe('JWT', () => {
     await expect((async () => await tokens(method, keys).check())()).rejects.toThrow(problem);
   });
 
-  test("tokens with another algorithm, with 'none', or signed with the public key as a secret are refused", async () => {
+  test("tokens with another algorithm, with 'none', or signed with the public key as a secret are rejected", async () => {
     const jwt = tokens('RS256');
     const claims = { username: 'root', revision: 12, exp: 4_000_000_000 };
     const confused = await new SignJWT(claims).setProtectedHeader({ alg: 'HS256' }).sign(rsa.publicKey);

@@ -138,7 +138,7 @@ test('a level of the tree has each folder and key once, page by page, with one l
   );
 });
 
-test('a search finds text anywhere in a name, but for names that begin with it, and goes on page by page', async () => {
+test('a search finds text anywhere in a name, but for names that begin with it, and continues page by page', async () => {
   const store = storeOf(['/a/App', '/b', '/map', '/old/app/2', '\xe9App', 'app', 'app/1', 'b/app']);
   const pages: (readonly Key[])[] = [];
   let from: Key = '';
@@ -179,7 +179,7 @@ test('others run between the looks for a level of the tree', async () => {
   expect([looks, clock.delays.length]).toEqual([100, 12]);
 });
 
-test('a question is read, answered and sent in turns of their own', async () => {
+test('a request is read, handled and responded to in separate event-loop iterations', async () => {
   const clock = new SteppedClock();
   const turns: number[] = [];
   async function* body(): AsyncGenerator<Uint8Array> {}

@@ -65,10 +65,10 @@ test.each([
   ['what is no request', '{"create_request":5}', 'create_request must be an object'],
   ['what is too large', `{"create_request":{"key":"${'A'.repeat(4000)}`, 'larger than max'],
 ])('a watch that breaks by %s is over for its handler as well', async (_, broken, reason) => {
-  const told: string[] = [];
+  const notified: string[] = [];
   const over = signal();
   const { request } = await watch((stream, call) => {
-    call.onCancelled(() => told.push('cancelled'));
+    call.onCancelled(() => notified.push('cancelled'));
     call.onEnded(over.resolve);
     stream.onMessage(() => void stream.write(new Uint8Array()));
   });
@@ -77,7 +77,7 @@ test.each([
   request.write(broken);
   expect(await text(response)).toContain(reason);
   await over.promise;
-  expect(told).toEqual(['cancelled']);
+  expect(notified).toEqual(['cancelled']);
 });
 
 test('errors of listeners after the client has gone are logged', async () => {
@@ -134,10 +134,10 @@ test('a large response becomes JSON only as fast as its client reads', async () 
 });
 
 test('a client can set a timeout and metadata', async () => {
-  const heard = signal<ReadonlyMap<string, string>>();
+  const received = signal<ReadonlyMap<string, string>>();
   const over = signal();
   const handler: UnaryHandler = (_, call) => {
-    heard.resolve(call.metadata);
+    received.resolve(call.metadata);
     return new Promise(() => call.onCancelled(over.resolve));
   };
   const { port } = await serve('/v3lockpb.Lock/Lock', { kind: 'unary', handler }, 1000);
@@ -147,6 +147,6 @@ test('a client can set a timeout and metadata', async () => {
   request.setHeader('Authorization', 'another');
   const [answer] = (await once(request.end('{}'), 'response')) as [IncomingMessage];
   expect([answer.statusCode, JSON.parse(await text(answer))]).toMatchObject([504, { code: 4 }]);
-  expect(Object.fromEntries(await heard.promise)).toEqual({ token: 'a token', authorization: 'another' });
+  expect(Object.fromEntries(await received.promise)).toEqual({ token: 'a token', authorization: 'another' });
   await over.promise;
 });

@@ -134,13 +134,13 @@ test('a response leaves out default values, but not empty messages', () => {
 });
 
 test('a large response has the same text in chunks', () => {
-  const pair = fc.record({
+  const kv = fc.record({
     key: fc.uint8Array({ maxLength: 20 }),
     value: fc.uint8Array({ maxLength: 60 }),
     lease: fc.integer(),
   });
-  const range = fc.record({ response_range: fc.record({ kvs: fc.array(pair), more: fc.boolean(), count: fc.nat() }) });
-  const put = fc.record({ response_put: fc.record({ prev_kv: fc.option(pair) }) });
+  const range = fc.record({ response_range: fc.record({ kvs: fc.array(kv), more: fc.boolean(), count: fc.nat() }) });
+  const put = fc.record({ response_put: fc.record({ prev_kv: fc.option(kv) }) });
   const response = fc.record({
     header: fc.option(fc.record({ revision: fc.nat() })),
     succeeded: fc.boolean(),

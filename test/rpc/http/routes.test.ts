@@ -114,10 +114,10 @@ test.each([
   const it = setup();
   it.member.read = () => new Promise(() => undefined);
   it.member.now = { ...it.member.now, disks: [{ part: 'write-ahead log', path: '/data', state }] };
-  const answers = [it.get('/readyz/linearizable_read'), it.get('/health?exclude=NOSPACE')];
+  const responses = [it.get('/readyz/linearizable_read'), it.get('/health?exclude=NOSPACE')];
   await new Promise((resolve) => setImmediate(resolve));
   it.clock.advance(withinMs);
-  const [ready, health] = await Promise.all(answers);
+  const [ready, health] = await Promise.all(responses);
   expect(ready).toMatchObject({ status: 503, body: expect.stringContaining(`no answer within ${withinMs} ms`) });
   expect(health).toMatchObject(ill(`RANGE ERROR:no answer within ${withinMs} ms`));
 });

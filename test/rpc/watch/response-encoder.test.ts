@@ -113,9 +113,9 @@ test('each put has its own content', () => {
 test('a large value is sent without a copy', () => {
   const bench = new Bench();
   const [response] = bench.received('x'.repeat(PART_BYTES_MIN), [PLAIN_ONE]);
-  const pair = response?.list.events[0]?.event.kv;
+  const kv = response?.list.events[0]?.event.kv;
   const [body] = response === undefined ? [] : bench.bodies([response]);
-  expect(fragmentsOf(body ?? [])).toContain(pair);
+  expect(fragmentsOf(body ?? [])).toContain(kv);
 });
 
 test('watchers with ids share the body of a response', () => {

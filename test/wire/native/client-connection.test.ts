@@ -86,9 +86,9 @@ describe.each([
   test('a connection carries many calls at a time', async () => {
     const { port } = await fixture.serve({ [METHOD]: echo });
     const connection = open(port);
-    const questions = Array.from({ length: 50 }, (_unused, i) => 'x'.repeat(i * 1000));
-    const answers = questions.map((question) => connection.unary(METHOD, bytes(question), LONG_MS));
-    expect((await Promise.all(answers)).map(text)).toEqual(questions);
+    const requests = Array.from({ length: 50 }, (_unused, i) => 'x'.repeat(i * 1000));
+    const responses = requests.map((request) => connection.unary(METHOD, bytes(request), LONG_MS));
+    expect((await Promise.all(responses)).map(text)).toEqual(requests);
     expect(connection.isOpen).toBe(true);
   });
 
@@ -145,14 +145,14 @@ describe.each([
   });
 
   test('a caller that does not read holds the server back', async () => {
-    const piece = Buffer.alloc(16 * 1024, 'p');
+    const chunk = Buffer.alloc(16 * 1024, 'p');
     const count = 500;
     let sent = 0;
     const telling = serverStream((stream) => {
       const go = (): void => {
         while (sent < count) {
           sent++;
-          if (!stream.write(piece)) return;
+          if (!stream.write(chunk)) return;
         }
         stream.end();
       };
@@ -177,7 +177,7 @@ describe.each([
     expect(messages).toHaveLength(count);
   });
 
-  test('a cancelled call is cancelled at the server, and others go on', async () => {
+  test('a cancelled call is cancelled at the server, and others continue', async () => {
     const cancelled = signal();
     const waiting = duplex((stream, call) => {
       call.onCancelled(cancelled.resolve);
@@ -185,9 +185,9 @@ describe.each([
     });
     const { port } = await fixture.serve({ [METHOD]: waiting, [OTHER]: echo });
     const connection = open(port);
-    const heard = signal();
-    const { call } = serveDuplex(connection, heard.resolve);
-    await heard.promise;
+    const received = signal();
+    const { call } = serveDuplex(connection, received.resolve);
+    await received.promise;
     call.cancel();
     await cancelled.promise;
     expect(text(await connection.unary(OTHER, bytes('still there?'), LONG_MS))).toBe('still there?');
@@ -195,17 +195,17 @@ describe.each([
 
   test('a stopping server finishes open calls, and takes no more', async () => {
     const asked = signal();
-    const answer = signal<Uint8Array>();
-    const slow = { kind: 'unary', handler: () => (asked.resolve(), answer.promise) } as const;
+    const response = signal<Uint8Array>();
+    const slow = { kind: 'unary', handler: () => (asked.resolve(), response.promise) } as const;
     const { port, server } = await fixture.serve({ [METHOD]: slow });
     const connection = open(port);
-    const question = connection.unary(METHOD, bytes(''), LONG_MS);
+    const request = connection.unary(METHOD, bytes(''), LONG_MS);
     await asked.promise;
     const closed = server.close(LONG_MS);
     while (connection.isOpen) await new Promise(setImmediate);
     await expect(connection.unary(METHOD, bytes(''), LONG_MS)).rejects.toThrow('takes no more calls');
-    answer.resolve(bytes('done'));
-    expect(text(await question)).toBe('done');
+    response.resolve(bytes('done'));
+    expect(text(await request)).toBe('done');
     await closed;
   });
 
@@ -219,7 +219,7 @@ describe.each([
   });
 });
 
-/** A server that says this to whoever comes, in pieces of so many bytes, and keeps the connection open. */
+/** A server that sends this to every client, in chunks of so many bytes, and keeps the connection open. */
 async function scripted(script: Buffer, pieceBytes: number = script.length): Promise<number> {
   const sockets = new Set<Socket>();
   const server = createServer({ noDelay: true }, (socket) => {
@@ -255,7 +255,7 @@ const data = (payload: Uint8Array, flags = 0): Buffer => frame(FrameType.data, f
 const greeting = Buffer.concat([SETTINGS, HEADERS]);
 
 describe('a scripted server', () => {
-  test.each([1, 2, 7, 1000])('is understood in pieces of %i', async (pieceBytes) => {
+  test.each([1, 2, 7, 1000])('is understood in chunks of %i', async (pieceBytes) => {
     const script = Buffer.concat([
       greeting,
       frame(FrameType.ping, 0, 0, Buffer.alloc(8)),
@@ -305,8 +305,8 @@ describe('a scripted server', () => {
   });
 
   test('that sends more than allowed is disconnected', async () => {
-    const piece = data(Buffer.concat([grpcMessage(Buffer.alloc(16_000))]));
-    const port = await scripted(Buffer.concat([greeting, ...Array.from({ length: 100 }, () => piece)]));
+    const chunk = data(Buffer.concat([grpcMessage(Buffer.alloc(16_000))]));
+    const port = await scripted(Buffer.concat([greeting, ...Array.from({ length: 100 }, () => chunk)]));
     const { call, messages, end } = serveDuplex(open(port));
     call.pause();
     expect(await end).toMatchObject({ message: 'the server sends more than it may' });

@@ -189,7 +189,7 @@ test.each([
     Status.unimplemented,
   ],
   ['compressed, with no word of how', { ':path': '/t.T/Echo' }, gzipMessage(bytes('x')), Status.internal],
-])("%s: refused as by gRPC's Go library, where grpc-js lets it pass", async (_, headers, message, code) => {
+])("%s: rejected as by gRPC's Go library, where grpc-js lets it pass", async (_, headers, message, code) => {
   const [, ours] = await both({ headers, body: [message] });
   expect(ours.grpc).toBe(String(code));
 });

@@ -125,7 +125,7 @@ describe('frames', () => {
     ['a frame larger than allowed', Buffer.concat([PREFACE, Buffer.of(0, 0x40, 1, 4, 0, 0, 0, 0, 0)])],
     ['padding beyond the payload', Buffer.concat([PREFACE, frame(0, FrameFlag.padded, 1, Buffer.of(2, 0))])],
     ['padding without space for its length', Buffer.concat([PREFACE, frame(0, FrameFlag.padded, 1, Buffer.alloc(0))])],
-  ])('%s is refused', (_, input) => {
+  ])('%s is rejected', (_, input) => {
     expect(() => new FrameParser(new Notes()).feed(input)).toThrow(ConnectionError);
   });
 });

@@ -137,13 +137,13 @@ test('a connection without stream ids left finishes its calls', async () => {
   const { port } = await fixture.serve({ [METHOD]: unary(() => (asked.resolve(), response.promise)) });
   const closed = signal<string>();
   const connection = open(port, { firstStreamId: 2 ** 31 - 3, onClosed: closed.resolve });
-  const questions = [connection.unary(METHOD, bytes('1'), 20_000)];
+  const requests = [connection.unary(METHOD, bytes('1'), 20_000)];
   expect(connection.isOpen).toBe(true);
-  questions.push(connection.unary(METHOD, bytes('2'), 20_000));
+  requests.push(connection.unary(METHOD, bytes('2'), 20_000));
   expect(connection.isOpen).toBe(false);
   expect(() => connection.call(METHOD, NOBODY)).toThrow('all its calls');
   await asked.promise;
   response.resolve(bytes('served'));
-  expect((await Promise.all(questions)).map(text)).toEqual(['served', 'served']);
+  expect((await Promise.all(requests)).map(text)).toEqual(['served', 'served']);
   expect(await closed.promise).toContain('all its calls');
 });

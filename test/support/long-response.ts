@@ -1,4 +1,4 @@
-/** Calls whose answers are so long that they are made in slices. */
+/** Calls whose responses are so long that they are made in slices. */
 
 import { expect } from 'vitest';
 import type { Clock } from '../../src/base/index.ts';
@@ -21,7 +21,7 @@ class SlowClock extends SimulatedClock {
 }
 
 /** Makes a call and expects it to take several slices. `meanwhile` runs between them. */
-export async function longAnswer(
+export async function longResponse(
   methodsOn: (clock: Clock) => readonly (readonly [string, Method])[],
   name: string,
   request: Uint8Array,
@@ -31,7 +31,7 @@ export async function longAnswer(
   const method = new Map(methodsOn(clock)).get(name);
   if (method?.kind !== 'unary') throw new Error('unary');
   const metadata = new Map(token === '' ? [] : [['token', token]]);
-  const answer = Promise.resolve(
+  const response = Promise.resolve(
     method.handler(request, { metadata, onCancelled: () => undefined } as unknown as CallContext),
   );
   for (let i = 0; i < 200; i++) {
@@ -40,5 +40,5 @@ export async function longAnswer(
     clock.advance(1);
   }
   expect(clock.slices).toBeGreaterThan(5);
-  return joined(await collected(await answer));
+  return joined(await collected(await response));
 }
