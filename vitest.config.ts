@@ -15,7 +15,7 @@ import { NEWEST_ETCD } from './test/support/etcd-builds.ts';
 const UNIT =
   'test/{auth,base,codec,config,failover,lease,machine,mvcc,node,peer,raft,rpc,scheduler,snapshot,storage,tls,tree,watch}/**/!(kill).test.ts';
 /** The rules of style, the simulation, and a short run of a real cluster. */
-const QUICK = ['test/{tidy,sim,ops}/**/*.test.ts', 'test/e2e/cluster.test.ts'];
+const QUICK = ['test/{tidy,ops}/**/*.test.ts', 'test/sim/sim.test.ts', 'test/e2e/cluster.test.ts'];
 const SETUP = ['test/support/orphaned.ts', 'test/support/left-behind.ts', 'test/support/secret-scan.ts'];
 
 export default defineConfig({

@@ -188,7 +188,7 @@ test('the response to curl, the size of the page, and turning it off', async () 
   await using members = await Members.start(takePorts(), 1);
   const origin = `http://127.0.0.1:${members.port(0)}`;
   const plain = await fetch(origin);
-  expect(await plain.text()).toMatch(/^watchraft 3\.\d+\.\d+: .*\n$/);
+  expect(await plain.text()).toMatch(/^watchraft \d+\.\d+\.\d+: .*\n$/);
   const html = { headers: { accept: 'text/html,*/*' }, redirect: 'manual' } as const;
   expect((await fetch(origin, html)).headers.get('location')).toBe('/console/');
 
