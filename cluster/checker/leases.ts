@@ -1,7 +1,7 @@
 /**
  * Checks that no lease ends too early, and that every lease ends. A lease must live for its TTL from the moment at
- * which the last acknowledged keepalive (or the grant) was sent. Its end is proven when anyone hears that its keys were
- * deleted, because nothing else deletes them. Both times are of one clock, so a late response cannot cause a false
+ * which the last acknowledged keepalive (or the grant) was sent. Its end is proven when a watcher learns that its keys
+ * were deleted, because nothing else deletes them. Both times are of one clock, so a late response cannot cause a false
  * alarm.
  *
  *     sent      granted   kept alive      kept alive (no response)

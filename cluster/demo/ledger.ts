@@ -1,5 +1,5 @@
 /**
- * The writes and their fates: acknowledged at which revision, or unknown because the server was killed before it
+ * The writes and their outcomes: acknowledged at which revision, or unknown because the server was killed before it
  * responded.
  */
 

@@ -1,6 +1,6 @@
 /**
- * Reads from a server's metrics how long its event loop was held. The metric is a histogram, so the highest bucket with
- * an entry is an upper bound. Undefined for a server without the metric, such as etcd.
+ * Reads from a server's metrics how long its event loop was blocked. The metric is a histogram, so the highest bucket
+ * with an entry is an upper bound. Undefined for a server without the metric, such as etcd.
  */
 
 const METRIC = 'watchraft_event_loop_delay_seconds';

@@ -1,4 +1,4 @@
-/** The commands for a running cluster, given as words. */
+/** The commands for a running cluster, parsed from their arguments. */
 
 import type { LocalCluster } from './local-cluster.ts';
 import { viewTable } from './screen.ts';

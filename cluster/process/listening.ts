@@ -1,4 +1,4 @@
-/** Whether a server is there yet. A connection that is rejected costs less than a call that waits for it. */
+/** Whether a server listens yet. A connection that is rejected costs less than a call that waits for it. */
 
 import { connect } from 'node:net';
 

@@ -1,6 +1,5 @@
 /**
- * What all programs have in common that npm starts: --help prints what a program takes, and a wrong option is a line
- * and that, with exit code 2.
+ * Shared by the npm scripts: --help prints the usage. A wrong option prints an error and the usage, and exits with 2.
  */
 
 import { messageOf } from '../../src/base/index.ts';

@@ -1,6 +1,6 @@
 /**
- * The keys that clients work on. There are a few slots, so that clients meet. Each slot changes to a new key after a
- * number of operations, so that the history of a key stays short enough to be searched.
+ * The keys that clients work on. There are a few slots, so that clients contend for them. Each slot changes to a new
+ * key after a number of operations, so that the history of a key stays short enough to be searched.
  *
  *     slot 3:   chaos/3/0   chaos/3/1   chaos/3/2 ...
  */

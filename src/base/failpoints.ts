@@ -1,12 +1,12 @@
 /**
- * Moments at which a test may interfere: end the process, hold it up, or let a step fail. They have etcd's names, so
- * tools for etcd's failpoints work here.
+ * Failpoints are where a test may interfere: crash the process, delay it, or let a step fail. They have etcd's names,
+ * so tools for etcd's failpoints work here.
  *
  *     const text = await this.#failpoints?.reach('walBeforeSync');   // can wait: a sleep delays this path only
  *     this.#failpoints?.hit('raftBeforeAdvance');                    // cannot: a sleep holds the whole member
  *
- * A part with such moments takes Failpoints as it takes a Clock. In production there are none, and each moment costs
- * one look at a field. ops/failpoints arms them; docs/failpoints.md lists them.
+ * A part gets Failpoints as an argument, like a Clock. In production there are none, and each site costs
+ * one read of a field. ops/failpoints arms them; docs/failpoints.md lists them.
  */
 
 /** In etcd's order, by where they are. */

@@ -1,6 +1,6 @@
 /**
- * Memory for small things that are made one after the other and forgotten at about the same time. They are cut from one
- * chunk, because separate chunks cost more than filling them, and more again when they are collected.
+ * Memory for small buffers that are allocated one after the other and dropped at about the same time. They are cut from
+ * one chunk, because separate chunks cost more than filling them, and more again when they are collected.
  *
  *     slab  |kv    |kv      |kv  |kv       |....free....|
  *

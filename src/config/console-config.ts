@@ -1,4 +1,4 @@
-/** The flags that say to whom a member shows itself in a browser. */
+/** The flags that control access to a member from a browser. */
 
 import type { Settings } from './flags/settings.ts';
 

@@ -29,7 +29,7 @@ export interface TlsConfig {
   readonly client: PortTlsConfig;
   readonly peer: PortTlsConfig;
   readonly protocol: TlsProtocol;
-  /** Whether a revocation list past its date rejects everybody whom its CA knows. */
+  /** Whether an expired revocation list rejects all certificates of its CA. */
   readonly needsCurrentLists: boolean;
   readonly selfSignedYears: number;
 }

@@ -5,7 +5,7 @@
  *     leases   0   100   200            1 200   1 300
  *
  * A process that is stopped, or whose event loop is held, cannot hear keepalives. If that time counted, leases would
- * end although their owners did everything right. So between two looks at the clock at most one step counts, and the
+ * end although their owners did everything right. So between two clock readings at most one step counts, and the
  * lessor must look often. This time never runs faster than the clock, so no lease ends early.
  */
 

@@ -21,5 +21,5 @@ export const CHECKPOINT_INTERVAL_MS: number = 5 * 60_000;
 /** Checkpoints in one log entry. */
 export const CHECKPOINT_LEASES_MAX = 1000;
 
-/** The most that counts between two looks at the clock. Beyond it, the process was stopped. */
+/** The most that counts between two readings of the clock. Beyond it, the process was stopped. */
 export const LEASE_TIME_STEP_MS_MAX = 1000;

@@ -20,7 +20,7 @@ export interface RangeOperation {
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
   /**
-   * The server looks at keys for itself: it needs no `count` beyond the rows that it gets, which only says whether
+   * An internal read of the server: it needs no `count` beyond the rows that it gets, which only says whether
    * there are any keys, and the read is not counted in the metrics.
    */
   readonly uncounted?: boolean;

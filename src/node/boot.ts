@@ -202,7 +202,7 @@ async function stopAll({ node, network, state, savedIndex, wal }: Stopped, how: 
   }
 }
 
-/** Nobody else needs the log of a cluster of one. What the store has of it, the next start need not read. */
+/** Resets the log of a single member: no peer needs it, and the next start need not replay what the store has. */
 async function forgetLog({ backend, machine }: AppliedState, wal: Wal): Promise<void> {
   if (machine.membership.list().length > 1) return;
   try {

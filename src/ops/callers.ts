@@ -1,6 +1,6 @@
 /**
- * Where a line of the built server comes from. The build joins many modules into a file, and writes down which line of
- * it is which line of the source (vite.config.ts). Run from the sources, a line is where it is.
+ * Maps a line of the bundled server to its source line, with a table that the build writes (vite.config.ts). When the
+ * server runs from its sources, a line maps to itself.
  */
 
 import { readFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * Measures how long the event loop is held. A timer is set again and again. If it fires late, everything that was due
+ * Measures event-loop pauses. A timer is set again and again. If it fires late, everything that was due
  * then was late.
  *
  *     due      |--10 ms--|--10 ms--|
@@ -10,12 +10,12 @@
  *
  *     held = lateness - time that the thread waited for a core since the timer was set
  *
- * So a slow system call or a read from the disk counts, and other processes do not. A hold is measured from when the
+ * So a slow system call or a read from the disk counts, and other processes do not. A pause is measured from when the
  * timer is due, while the waits since it was set are subtracted. So the result may be too low by as much as the
  * interval.
  *
- * A virtual machine may be stopped for 20 ms and more by its host. If the loop had nothing to do then, nobody held it:
- * it cannot be held for longer than it has worked since the timer was set.
+ * A virtual machine may be stopped for 20 ms and more by its host. If the loop had nothing to do then, nothing blocked
+ * it: it cannot be blocked for longer than it has worked since the timer was set.
  *
  * A timer costs an idle member more than what it then does, because nothing is in the core's caches. So after each
  * interval in which the loop had little to do, the next one is twice as long, up to a third of a second. Work brings it
@@ -34,7 +34,7 @@ const IDLE_SAMPLE_MS_MAX = 320;
 const IDLE_ACTIVE_MS = 2;
 const IDLE_SHARE = 0.1;
 
-/** How long a thread has done what in its life, in milliseconds. */
+/** Cumulative times of a thread, in milliseconds. */
 export interface LoopReadings {
   /** Its event loop had something to do, even if it waited for a core. */
   readonly activeMs: () => number;

@@ -1,6 +1,6 @@
 /**
- * How members talk. Start at transport.ts, the interface. peer-link.ts carries messages, snapshot-upload.ts and
- * incoming-snapshot.ts whole stores, request-channel.ts requests.
+ * The transport between members. Start at transport.ts, the interface. peer-link.ts carries messages,
+ * snapshot-upload.ts and incoming-snapshot.ts whole stores, request-channel.ts requests.
  */
 
 export { channelOpener, type OpenChannel, type PeerTls } from './channel.ts';

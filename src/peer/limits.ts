@@ -37,7 +37,7 @@ export const PROBE_MS = 2000;
 /** If a peer acknowledges nothing for this long, the link is closed and opened again. */
 export const SILENCE_MS_MAX = 5000;
 
-/** How often a link looks at the two times above. */
+/** How often a link checks the two timeouts above. */
 export const CHECK_MS = 1000;
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Sends this member's whole state to a member that has lost its own, at its pace: chunks, then the checksum over all of
- * them. A member that stops reading is given up, because compactions wait for the snapshot.
+ * them. A member that stops reading is disconnected, because compactions wait for the snapshot.
  */
 
 import { type Bytes, type Clock, Status } from '../base/index.ts';

@@ -49,7 +49,7 @@ export interface AppendEntries {
 export interface AppendEntriesAccepted {
   readonly kind: 'appendEntriesAccepted';
   readonly index: number;
-  /** Nobody at the sender waits for the commit index: it may come later. The sender's owner sets this. */
+  /** No client of the sender waits for the commit index, so it may come later. The sender's owner sets this. */
   lazyCommit?: boolean;
 }
 

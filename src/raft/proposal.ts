@@ -88,7 +88,7 @@ function promotesLaggard(state: RaftState, leadership: Leadership, change: Confi
 }
 
 /**
- * Whether nothing more could be committed after the change, not even the way back: a new voter has not started, and
+ * Whether nothing more could be committed after the change, not even its reversal: a new voter has not started, and
  * another may hang with its connections open. Just after a check of the quorum, a voter that is there may not have been
  * heard from again, so the change must be proposed again. A cluster of one may grow.
  */

@@ -228,8 +228,8 @@ export class Raft {
   }
 
   /**
-   * Whether the last commit waits for entries that take it along, because nobody at some members waits for it. If none
-   * come soon, sendCommit must be called.
+   * Whether the last commit is withheld from members that allow a lazy commit, to piggyback on the next entries. If
+   * none come soon, sendCommit must be called.
    */
   get owesCommit(): boolean {
     const { standing } = this.#state;

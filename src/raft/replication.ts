@@ -276,9 +276,9 @@ function updateMembers(state: RaftState, leadership: Leadership): void {
 }
 
 /**
- * Once in an election timeout: whether a quorum was heard from since the last check (6.2), and whether the own disk has
- * what the others had committed by then. A leader whose disk hangs would be heard and serve nobody: it applies nothing,
- * and its log grows in memory. Also drops removed members.
+ * Once in an election timeout: whether a quorum was heard from since the last check (6.2), and whether this member's
+ * disk has what the others had committed by then. A leader whose disk stalls would send heartbeats but serve no client:
+ * it applies nothing, and its log grows in memory. Also drops removed members.
  */
 export function checkQuorum(state: RaftState, leadership: Leadership): boolean {
   const { progress } = leadership;

@@ -1,4 +1,4 @@
-/** The header at the head of every response. */
+/** The ResponseHeader of every response. */
 
 import type { ResponseHeader } from '../codec/index.ts';
 import type { StoreReader } from '../node/index.ts';

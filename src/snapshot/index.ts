@@ -2,7 +2,7 @@
  * The applied state as bytes, in two formats. Both are written from storage's record source and read into its record
  * sink.
  *
- *     peer/    between members: the rows of the store. Also the backups of early builds
+ *     peer/    between members: the rows of the store. Also the backups of 0.1.0
  *     etcd/    backups: a bbolt database, as `etcdctl snapshot save` writes it
  *
  * snapshot-file.ts opens a saved file of either format.

@@ -1,5 +1,5 @@
 /**
- * The TLS end of a port. It takes raw connections and hands on those whose handshake succeeded, decrypted.
+ * TLS termination for a port. It takes raw connections and passes on those whose handshake succeeded, decrypted.
  *
  *     16 ...                     a TLS record: the handshake, then the client's certificate if one is required
  *     GET / HTTP/1.1             plain text: a plaintext response, as Go's servers do

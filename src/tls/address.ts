@@ -1,7 +1,7 @@
 /**
  * Checks that a client is where its certificate says. If that names addresses or hosts, the connection must come from
- * one of them, so a certificate stolen from a member is useless elsewhere. A certificate without names is good
- * everywhere.
+ * one of them, so a certificate stolen from a member is useless elsewhere. A certificate without names is accepted from
+ * any address.
  */
 
 import { X509Certificate } from 'node:crypto';

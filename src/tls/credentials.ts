@@ -5,8 +5,8 @@
  *     handshake ... handshake ... (file replaced) ... handshake: new certificate
  *                                 (garbage)       ... handshake: still the old one, and a line in the log
  *
- * The files are looked at once in LOOK_MS at most, however many handshakes there are. If a certificate was replaced
- * before its key, the two do not fit, and the old pair is used until the key is replaced as well.
+ * The files are checked once in LOOK_MS at most, however many handshakes there are. If a certificate was replaced
+ * before its key, the two do not match, and the old pair is used until the key is replaced as well.
  */
 
 import { X509Certificate } from 'node:crypto';

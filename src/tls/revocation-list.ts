@@ -5,7 +5,7 @@
  *     revoked          { serial, ... } ...
  *     Certificate      { TBSCertificate { [0 version], serial, algorithm, issuer, ... } ... }
  *
- * OpenSSL could check the lists, but it rejects every certificate when a list is past its date, or when one CA
+ * OpenSSL could check the lists, but it rejects every certificate when a list has expired, or when one CA
  * of a chain has no list. etcd only looks up the serial number, and so does this code. The operator provides the lists,
  * so their signatures are not checked.
  */

@@ -1,8 +1,8 @@
 /**
- * Follows the chain that the other side of a connection has shown, up to a trusted CA.
+ * Follows the chain that the other side of a connection has presented, up to a trusted CA.
  *
  * Node does not report which chain OpenSSL has verified. It links the certificates by their names, in the order in
- * which they were sent. So an expired or forged certificate could stand in the place of a revoked one of the same name.
+ * which they were sent. So an expired or forged certificate could hide a revoked one of the same name.
  */
 
 import { X509Certificate } from 'node:crypto';

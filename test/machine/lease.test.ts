@@ -130,7 +130,7 @@ test.each([11, 0])('the checkpoint of a lease granted at %i does not affect a la
   machine.apply({ kind: 'leaseGrant', id: 7n, ttl: 3600 }, 'member', 14);
   machine.apply(logged, 'member', 15);
   expect(leases.get(7n)?.remainingTtl).toBe(0);
-  // An entry of an older build names no grant.
+  // An entry in the older encoding names no grant.
   machine.apply({ kind: 'leaseCheckpoint', checkpoints: [{ id: 7n, remainingTtl: 3300 }] }, 'member', 16);
   expect(leases.get(7n)?.remainingTtl).toBe(3300);
 });

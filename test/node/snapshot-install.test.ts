@@ -107,7 +107,7 @@ test('long keys are whole in an index that is built from the records', async () 
   await next.end();
 });
 
-/** Moves the note of the saved index to where earlier builds have it. */
+/** Moves the note of the saved index to where builds before 0.2.0 have it. */
 async function noteAsEarlier(name: string): Promise<void> {
   const table = await openLayout(await LevelDatabase.open(`${root}/${name}/member/db`));
   const key = noteKey('index');
@@ -119,7 +119,7 @@ async function noteAsEarlier(name: string): Promise<void> {
   await table.close();
 }
 
-test('the index of an earlier build is built again at a start', async () => {
+test('an index from before 0.2.0 is rebuilt at a start', async () => {
   const earlier = await Life.begin('earlier');
   await earlier.directory.wal.append(entries(1, 1), hardState(1, 1));
   earlier.put(1, ...many);

@@ -1,5 +1,5 @@
 /**
- * `watchraft snapshot restore`: a member's data directory from a saved snapshot and the words that describe its
+ * `watchraft snapshot restore`: a member's data directory from a saved snapshot and the flags that describe its
  * cluster.
  */
 

@@ -1,4 +1,4 @@
-/** The requests and responses of the KV service as they go on the wire, of the keys of a keyspace. */
+/** The requests and responses of the KV service on the wire, for the keys of a keyspace. */
 
 import { etcdserverpb } from '../../gen/etcd.js';
 import { numberOf } from '../integer.ts';
@@ -115,7 +115,7 @@ export function putRequest(
   return {
     key: space.range(key, {}).key,
     value: bytesOfInput(value, 'the value'),
-    // The generated code makes of the text what it takes itself.
+    // fromObject converts the text into the generated code's own type for an int64.
     lease: etcdserverpb.PutRequest.fromObject({ lease: leaseField(idOfInput(options.lease)) }).lease,
     prev_kv: isOn(options.prevKv),
     ignore_value: isOn(options.ignoreValue),

@@ -5,7 +5,7 @@
  *     bytesOf('8GiB')               8589934592
  *     wholeNumber('8.589935e+09')   8589935000      Helm writes large numbers so
  *
- * They return undefined for what is none.
+ * The functions return undefined for text that is not an amount.
  */
 
 import { parseDuration } from '../../base/index.ts';

@@ -28,7 +28,7 @@ export interface SnapshotInstallOptions {
   readonly step: (message: MessageOf<'installSnapshot'>) => Promise<void>;
   /** The state has been replaced by that after this entry: everything that refers to the old one must start over. */
   readonly replaced: (mark: SnapshotMark) => void;
-  /** Resolves when nobody reads any more who reads now. */
+  /** Resolves when the reads that are in flight now have ended. */
   readonly readsEnded: () => Promise<void>;
   /** The new state is complete. Called with the seconds it took. */
   readonly saved: (seconds: number) => void;

@@ -41,7 +41,7 @@ const LEASE_TICK_MS_MAX = 500;
 const EXPIRIES_PER_TICK_MAX: number = (LEASE_EXPIRIES_PER_SECOND_MAX * LEASE_TICK_MS) / 1000;
 /** Revocations at a time. Others wait. */
 const EXPIRIES_PENDING_MAX = 500;
-/** Leases whose ends are computed between two looks at the clock. */
+/** Leases whose ends are computed between two readings of the clock. */
 const PROMOTION_STEP_LEASES = 256;
 /**
  * The first pass renews most leases. More are needed for leases that were unknown, and for those whose remaining time

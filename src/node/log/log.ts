@@ -26,7 +26,7 @@ export interface LogOwner {
   /** Raft has accepted a snapshot: install it, durably. */
   installSnapshot(mark: SnapshotMark): Promise<void>;
   snapshotNotSent(to: MemberId, error: Error): void;
-  /** Whether somebody here waits for entries to be committed. Other members learn of a commit a little later. */
+  /** Whether a client of this member waits for entries to be committed. If not, it allows a lazy commit. */
   readonly awaitsCommits: boolean;
   /** Role, term or leader have changed. */
   leadershipChanged(state: SoftState): void;

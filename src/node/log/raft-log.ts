@@ -56,7 +56,7 @@ export interface RaftLogOptions {
 const CATCH_UP_BYTES_MAX = 64 * 1024 * 1024;
 const CATCH_UP_BYTES_ALONE_MAX = 1024 * 1024;
 
-/** How long a commit waits for entries that take it along to members where nobody waits for it. */
+/** How long a lazy commit waits for entries to piggyback on. */
 const COMMIT_WAIT_MS = 2;
 
 /** Heartbeats are due every tick, and late after this many. */
@@ -251,7 +251,7 @@ export class RaftLog implements ReplicatedLog {
     await this.#options.wal.close();
   }
 
-  /** The last entry that nobody needs. The store has all up to `stored`. */
+  /** The last entry that may be released. The store has all entries up to `stored`. */
   #releasable(stored: number): number {
     const { catchUpBytesMax = CATCH_UP_BYTES_MAX, catchUpEntries, transport } = this.#options;
     // Connected followers get what they lack, whatever its size. For the others, the kept bytes are limited.
@@ -312,7 +312,7 @@ export class RaftLog implements ReplicatedLog {
     });
   }
 
-  /** Somebody waits for something that may time out. */
+  /** A caller waits for something that may time out. */
   get #isAwaited(): boolean {
     return !this.#reads.isEmpty || !this.#proposals.isEmpty;
   }

@@ -1,7 +1,7 @@
 /**
- * Removes the revisions that a compaction has given up, in small batches with pauses between them, so that requests do
- * not wait. Jobs run one after the other, in the order of their revisions. A job that a crash has interrupted is
- * continued at the next start.
+ * Removes the revisions that a compaction has made obsolete, in small batches with pauses between them, so that
+ * requests do not wait. Jobs run one after the other, in the order of their revisions. A job that a crash has
+ * interrupted is continued at the next start.
  */
 
 import { type Clock, type Failpoints, STEP_RECORDS } from '../../base/index.ts';

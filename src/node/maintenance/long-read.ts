@@ -1,7 +1,8 @@
 /**
  * Runs a read job (read-jobs.ts) on a snapshot. The job and what it reads are the same everywhere; only the thread
  * differs. A large read gets a worker thread, which opens the same LevelDB database. A small one runs here, a chunk at
- * a time, because it ends before a thread would have started. The choice is made beforehand, and an error is an error.
+ * a time, because it ends before a thread would have started. The choice is made beforehand, and there is no fallback
+ * after an error.
  */
 
 import { on } from 'node:events';

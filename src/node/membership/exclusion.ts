@@ -2,10 +2,10 @@
  * Members that may not take part in the cluster under their ids: those that were removed, and those that have lost
  * their data.
  *
- * A member without its log does not know what it has voted for and acknowledged. If it went on under its id, a majority
- * that counts on it could lose committed entries. So members that know that it once had a log ignore it. They know from
- * the log: a member publishes its name once it has caught up with a leader (publish.ts), which puts entries on its
- * own disk first:
+ * A member without its log does not know what it has voted for and acknowledged. If it continued under its id, a
+ * majority that counts on it could lose committed entries. So members that know that it once had a log ignore it. They
+ * know from the log: a member publishes its name once it has caught up with a leader (publish.ts), which puts entries
+ * on its own disk first:
  *
  *     log     ... "I am n3, clients find me at ..." ...        n3 has had a log
  *     n3      "my log is empty"                                n3 has lost it

@@ -9,7 +9,7 @@
  *
  * If the log removes this member, that entry stays too, and the new last entry takes it back.
  *
- * The other members must not be started again: they do not know that the cluster has gone on without them.
+ * The other members must not be started again: they do not know that the cluster has continued without them.
  */
 
 import { memberIdOf, raftId, storedEntry, storedHardState } from '../../codec/index.ts';

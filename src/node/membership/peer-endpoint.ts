@@ -1,4 +1,4 @@
-/** What a member offers to the others (PeerReceiver), from before it is complete until its end. */
+/** A member's PeerReceiver. It exists from before the node is created until the member stops. */
 
 import { RequestError } from '../../base/index.ts';
 import { memberIdOf, type RejoinRequest, type RejoinVerdict, type WalMetadata } from '../../codec/index.ts';

@@ -181,7 +181,7 @@ export class ProposalQueue {
 
   /**
    * Whether a leader would take a proposal. A leader that is known and not connected may just have failed: a proposal
-   * that is sent to it has an unknown fate, while one that waits can go to the next leader.
+   * that is sent to it has an unknown outcome, while one that waits can go to the next leader.
    */
   #hasLeader(): boolean {
     const { isLeader, isTransferring, leader } = this.#options.raft;

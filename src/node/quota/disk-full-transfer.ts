@@ -1,7 +1,7 @@
 /**
- * A leader whose disk is full proposes nothing, so no lease ends. It hands over when the disk becomes full, and when it
- * is elected with a full disk. If leadership soon comes back, it stays: the other disks may be full, too, and each
- * election takes space in the logs.
+ * A leader whose disk is full proposes nothing, so no lease ends. It transfers leadership when the disk becomes full,
+ * and when it is elected with a full disk. If leadership soon comes back, it stays: the other disks may be full, too,
+ * and each election takes space in the logs.
  */
 
 import type { Clock, Timer } from '../../base/index.ts';

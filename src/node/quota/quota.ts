@@ -7,7 +7,7 @@
  *
  * Each member measures its own files, and no two have the same size. So the size does not decide whether an entry is
  * applied; the alarm does. It comes from the log, so every member rejects the same entries. It stays until an operator
- * disarms it.
+ * or --auto-recover-space disarms it.
  */
 
 import type { DurableBackend } from '../../storage/index.ts';

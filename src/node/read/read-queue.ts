@@ -86,7 +86,7 @@ export class ReadQueue {
     for (const read of all) read.reject(new RequestError('stopped'));
   }
 
-  /** Late reads end here. A request lasts as long as its youngest read, so new reads would keep them for ever. */
+  /** Fails the overdue reads. A request lasts as long as its newest read, so new reads could keep them waiting. */
   #retry(reads: readonly PendingRead[]): void {
     const now = this.#clock.now();
     const over = reads.filter(({ deadline }) => deadline <= now);

@@ -65,7 +65,7 @@ export class Reader implements Reads {
     return this.#open.size;
   }
 
-  /** Resolves when all that are being read now have ended. Others may have begun. */
+  /** Resolves when the reads that are in flight now have ended. Others may have begun by then. */
   async ended(): Promise<void> {
     const reads = [...this.#open];
     while (reads.some((read) => this.#open.has(read))) await pause(this.clock, LOOK_MS);

@@ -7,7 +7,7 @@
  *     request   depends on the keys, the lease or the user in the request
  *
  * For the last kind, the caller is identified here. The service checks what is read; the machine checks what is
- * written, when it applies the entry. A proposal names its author; one without an author has the permissions of nobody.
+ * written, when it applies the entry. A proposal names its author; one without an author has no permissions.
  */
 
 export type Rule = 'open' | 'user' | 'admin' | 'request';

@@ -1,9 +1,9 @@
 /**
  * Passwords as bcrypt hashes, in etcd's form. Making or comparing one takes tens of milliseconds of CPU time, by
  * design. A thread of its own does this, one password at a time, so that neither the event loop nor the threads that
- * write to the disk are held up.
+ * write to the disk are blocked.
  *
- * For an unknown user, the password is compared with a hash that fits no known password. So neither the response nor
+ * For an unknown user, the password is compared with a hash that matches no known password. So neither the response nor
  * its time reveals which users exist.
  */
 

@@ -7,7 +7,7 @@
  *     jobs/90   created at 21   waits for jobs/3f
  *
  * When a candidate in the middle leaves, the next one looks again and waits for its new predecessor. Keys and
- * transactions are those of etcd's recipes, so clients that bring their own recipes stand in the same line.
+ * transactions are those of etcd's recipes, so clients that bring their own recipes join the same queue.
  */
 
 import {

@@ -1,5 +1,5 @@
 /**
- * What one large response holds: its share of the budget, and the revisions that it reads. It gives them up when it is
+ * What one large response holds: its share of the budget, and the revisions that it reads. It releases them when it is
  * closed, when its call is cancelled, and when its client stops reading.
  */
 

@@ -16,7 +16,7 @@ import { pause } from '../../scheduler/index.ts';
 import { readCredential } from '../../tls/index.ts';
 import type { OwnMember } from './srv-records.ts';
 
-/** Pause between two looks at the registry. */
+/** Pause between two polls of the registry. */
 const LOOK_MS = 1000;
 
 /** Waiting does not help against these. */

@@ -1,4 +1,6 @@
-/** The TLS of one member, from its configuration: what each port shows and demands, and how the member calls others. */
+/**
+ * The TLS of one member, from its configuration: what each port presents and requires, and how the member calls others.
+ */
 
 import { join } from 'node:path';
 import type { Clock, Logger } from '../../base/index.ts';

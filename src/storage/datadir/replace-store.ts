@@ -9,7 +9,7 @@
  *     the log ends before, or has another one     ->  at the next start the log restarts after the state, as after
  *                                                     a crash during a snapshot (data-directory.ts, installedAhead)
  *
- * A member with a corrupt log must leave its cluster: nobody knows what it has promised in the lost entries.
+ * A member with a corrupt log must leave its cluster: its votes and acknowledged entries are lost.
  */
 
 import type { Bytes } from '../../base/index.ts';

@@ -17,7 +17,7 @@ export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', '
 /** The last stream that a connection can have. A client that needs more opens another connection. */
 export const STREAM_ID_MAX: number = 2 ** 31 - 1;
 
-/** Size of every window until somebody says otherwise. */
+/** The initial size of every flow-control window, until a setting changes it. */
 export const WINDOW_BYTES_INITIAL = 65_535;
 
 /** No window may grow beyond this. */

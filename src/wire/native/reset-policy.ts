@@ -1,7 +1,7 @@
 /**
  * Which resets count against a client. Calls that are begun and reset at once, without end, make the server work for
  * nothing (CVE-2023-44487). But a client whose thousand calls reach their deadline together also resets a thousand at
- * once, and so does one that ends its watches. The life of the calls distinguishes them:
+ * once, and so does one that ends its watches. The lifetime of the calls distinguishes them:
  *
  *     lived for RESET_EARLY_MS or longer      does not count
  *     reset earlier, or after its response    does not count while there are no more of them than completed calls

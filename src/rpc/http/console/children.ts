@@ -6,7 +6,7 @@
  *               first key from '/jobs0'   -> /motd                      a key: continue at '/motd\0'
  *               first key from '/motd\0'  -> none
  *
- * So a folder costs one look, whether there are ten keys in it or a million.
+ * So a folder costs one lookup, whether there are ten keys in it or a million.
  */
 
 import { type Clock, KEY_INFINITY, type Key, type KeyRange, prefixEnd } from '../../../base/index.ts';

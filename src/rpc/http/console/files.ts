@@ -1,6 +1,6 @@
 /**
- * The built pages, as src/console/vite.config.ts leaves them. Names of assets hold a hash of what is in them, so
- * browsers keep those for good; beside each file lie its compressed forms.
+ * The built pages, as src/console/vite.config.ts leaves them. The names of assets contain a hash of their content, so
+ * browsers cache them for good. Each file has precompressed variants.
  *
  *     dist/console/index.html  index.html.br  index.html.gz  assets/index-B1x0Ya3f.js  assets/index-B1x0Ya3f.js.br  ...
  */

@@ -1,4 +1,4 @@
-/** A page of the leases, with what is left of each and the first of its keys. */
+/** A page of the leases, with the remaining TTL and the first keys of each. */
 
 import { EMPTY_BYTES, type Key, type KeysInOrder, present } from '../../../base/index.ts';
 import { collected } from '../../../codec/index.ts';

@@ -1,8 +1,8 @@
-/** Whole responses, under headers that keep the console to itself. */
+/** Sends the console's responses, with its security headers. */
 
 import type { HttpExchange } from '../../../wire/index.ts';
 
-/** The page runs its own script and nothing else, talks to its own member alone, and is framed by nobody. */
+/** The page runs its own script and nothing else, talks to its own member alone, and cannot be framed. */
 const HEADERS: Readonly<Record<string, string>> = {
   'Cache-Control': 'no-store',
   'Content-Security-Policy': [

@@ -64,7 +64,7 @@ function bytesFrom(name: string, given: Json): Bytes {
   const digits = value.replace(/={1,2}$/, '');
   const isWhole = digits.length === value.length ? digits.length % 4 !== 1 : value.length % 4 === 0;
   if (!isWhole || !/^(?:[A-Za-z0-9+/]*|[A-Za-z0-9_-]*)$/.test(digits)) {
-    // Most often somebody has just written the text.
+    // Most often the user has sent plain text instead of base64.
     const isText = value.length <= 64 && !value.includes('=');
     const hint = isText ? `: ${JSON.stringify(value)} is ${Buffer.from(value).toString('base64')}` : '';
     throw new JsonError(`illegal base64 data in ${name}${hint}`);
