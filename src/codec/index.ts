@@ -1,6 +1,6 @@
 /**
  * Bytes that are read and written by hand, a file for each kind of message. `proto-reader` and `proto-writer` serve all
- * of them; `bolt-*` and `etcd-*` are for the snapshots of etcd.
+ * of them.
  */
 
 export * from './alarm-request.ts';

@@ -1,5 +1,5 @@
 /**
- * A stream whose messages can be made to wait. They are delivered in order, and the client is held back meanwhile.
+ * A stream whose messages can be paused. They are delivered in order, and the client is held back meanwhile.
  *
  *     hold()                a b end of messages | release(): a, b, end of messages
  *     before(a) a promise   a b                 | fulfilled: a, before(b), ...

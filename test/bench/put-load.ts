@@ -11,7 +11,7 @@ import { RawConnection, type Sink } from './raw-client.ts';
 
 export type Pace = { readonly putsInFlight: number } | { readonly putsPerSecond: number };
 
-/** Puts further back than this are no longer told apart. */
+/** Puts further back than this are no longer distinguished. */
 const REMEMBERED = 1 << 16;
 const OPEN_LOOP_TICK_MS = 1;
 

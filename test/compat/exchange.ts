@@ -39,8 +39,7 @@ export type Method =
 /** Methods that are conversations. */
 export type StreamMethod = 'Watch' | 'LeaseKeepAlive' | WaitingMethod;
 /**
- * One request, and one answer or more that others decide the time of: told as a conversation, so that those can have
- * their say.
+ * Methods with one request, whose responses depend on other calls. They are run like streams, so that those calls can be made meanwhile.
  */
 export type WaitingMethod = 'Lock' | 'Campaign' | 'Observe';
 

@@ -3,7 +3,7 @@
  * exchanges. Revisions are drawn around the newest one, which the reference's responses show.
  *
  * One stream of watches follows along: a few are made at the beginning, from the start of history and with every
- * option, and told what they missed before each comparison of what they were told.
+ * option, and they catch up before each comparison of their events.
  */
 
 import { below, type Prng, pick, SeededPrng } from '../../src/base/index.ts';

@@ -198,7 +198,7 @@ describe.skipIf(!hasTools('prometheus'))('beside three members', () => {
   });
 
   test('a healthy cluster has no firing and no pending alert', async () => {
-    // But for those that tell how busy this machine is.
+    // Except for those that show how busy this machine is.
     const ofTimes = new Set(
       alerts().flatMap(({ alert, expr }) => (expr.includes('histogram_quantile') ? [alert] : [])),
     );

@@ -15,8 +15,7 @@ import { putUntilTaken, QUICK_ELECTIONS, rolesIn, startCluster } from '../suppor
 const WITHIN_MS = 120_000;
 
 /**
- * Starts the member as a supervisor does, again and again: one that is to join ends while nobody can tell it whom to
- * join. Resolves to what it has logged once it knows better.
+ * Starts the member as a supervisor does, again and again: a joining member exits while no peer responds. Resolves to its log once a peer has responded.
  */
 async function lastWords(member: Member): Promise<string> {
   const giveUpAt = Date.now() + WITHIN_MS;
@@ -52,7 +51,7 @@ test.each(['existing', 'new'] as const)('an acknowledged write outlives an empti
   await using client = clientOf(cluster);
   await putUntilTaken(client, 'key', 'acknowledged');
   await Promise.all([leader.kill(), emptied.kill()]);
-  // The emptied one is there first: nobody can tell it at its start what it has lost.
+  // The emptied one is there first: no peer is up to report that it has lost data.
   await emptied.emptyDisk(state);
   if (state === 'new') await emptied.start();
   await behind.start();

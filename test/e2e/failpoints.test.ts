@@ -51,7 +51,7 @@ const ANY_RANGE = etcdserverpb.RangeRequest.encode({ key: Buffer.from(PREFIX) })
 const ANY_LEASE = etcdserverpb.LeaseKeepAliveRequest.encode({ ID: 7 }).finish();
 const TO_NOBODY = etcdserverpb.MoveLeaderRequest.encode({}).finish();
 
-/** Adds a learner that nobody knows, and takes it away again, whoever was added before. */
+/** Adds a learner that never starts and removes it again, together with any that was added before. */
 async function changeMembers(client: Client): Promise<void> {
   await client.memberAdd(['http://127.0.0.1:1'], { isLearner: true }).catch(() => undefined);
   const { members } = await client.memberList();

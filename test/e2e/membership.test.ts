@@ -1,6 +1,5 @@
 /**
- * Changes of membership, asked of a member that does not lead, by Debian's etcdctl 3.4: what it is told is what etcd
- * tells it. The same commands are run against three members of each, and what was printed is compared, ids and ports
+ * Membership changes through a follower, with Debian's etcdctl 3.4: it gets the same responses as from etcd. The same commands are run against three members of each, and what was printed is compared, ids and ports
  * aside.
  */
 

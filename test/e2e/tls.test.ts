@@ -52,7 +52,7 @@ test('three members serve only clients with a certificate', async () => {
   expect(log()).not.toContain('PRIVATE KEY');
 });
 
-/** A member's port for members: its version, to whoever shows a certificate; nothing to the others. */
+/** A member's peer port serves its version only to clients that present a certificate. */
 async function expectPeersOnly(address: Address, { ca, cert, key }: ClusterTls['client']): Promise<void> {
   const version = 'GET /version HTTP/1.0\r\n\r\n';
   expect(await received(tlsConnect({ ...address, ca, cert, key }), version)).toContain('"etcdserver"');

@@ -28,7 +28,7 @@ const PATHS = ['/f.F/Echo', '/f.F/Talk', '/f.F/Nothing'];
 
 const FRAMES_MAX = 30;
 
-/** A socket whose other end takes everything and says what it is told. */
+/** A socket whose other end accepts everything and sends the given bytes. */
 class FakeSocket extends Duplex {
   override _read(): void {}
 

@@ -163,7 +163,7 @@ test("the hash of every revision is etcd's", () => {
   expect(HASHES.map((_, i) => hash(store, i + 1))).toEqual(HASHES);
 });
 
-// etcd 3.4.23 again, after its removal was done; it refuses to hash at the compact revision itself.
+// etcd 3.4.23 again, after its removal was done; it rejects a hash at the compact revision itself.
 test.each([
   [4, [0x578ea8d2, 0xdcc752a8, 0x89dedcf7, 0xed41ff13, 0x7d3bf649]],
   [5, [0x6821f95d, 0xe0061c70, 0xca306f02, 0x5807f87a]],

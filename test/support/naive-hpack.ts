@@ -1,6 +1,6 @@
 /**
  * An encoder of HPACK (RFC 7541) that is as plain as can be: the table is an array that is searched, Huffman codes are
- * texts of 0 and 1. It writes a field in whatever way it is told, if that is possible.
+ * texts of 0 and 1. It writes a field in the requested way, if that is possible.
  */
 
 import { STATIC_TABLE } from '../../src/wire/native/header-table.ts';

@@ -1,5 +1,5 @@
 /**
- * Comes before every test file, which runs in a process of its own: ends that when whoever started it is gone, however
+ * Comes before every test file, which runs in a process of its own: ends that process when its parent is gone, however
  * that has ended. The members that its tests have started end with it; they would otherwise hold their ports, and the
  * next run's tests fail for it.
  */

@@ -1,4 +1,4 @@
-/** A client of HTTP/2 that does as it is told, allowed or not: frames go out as given, and what comes back is kept. */
+/** An HTTP/2 client that may break the protocol: frames go out as given, and what comes back is kept. */
 
 import { once } from 'node:events';
 import * as net from 'node:net';

@@ -1,4 +1,4 @@
-/** A client of the peer port that says what it is told to, and not what a member would. */
+/** A client of the peer port that sends the given frames, valid or not. */
 
 import * as grpc from '@grpc/grpc-js';
 import { MESSAGES_METHOD, SNAPSHOT_METHOD } from '../../src/peer/hello.ts';

@@ -45,7 +45,7 @@ export function runProgram(program: string, args: readonly string[], options: Ru
       if (enough) resolve({ code, stdout, stderr });
       else reject(new Error(`${program} ${args.join(' ')} did not say what was waited for:\n${stdout}${stderr}`));
     });
-    // A program that ends without reading what it is told is no error.
+    // A program that ends without reading its input is no error.
     child.stdin.on('error', () => {});
     child.stdin.write(options.stdin ?? '');
     if (options.until === undefined) child.stdin.end();

@@ -1,4 +1,4 @@
-/** Compresses long responses for clients that take gzip: Prometheus gets 187 kB of metrics as 13 kB. */
+/** Compresses long responses for clients that accept gzip: Prometheus gets 187 kB of metrics as 13 kB. */
 
 import { promisify } from 'node:util';
 import type { HttpResponse } from './route.ts';

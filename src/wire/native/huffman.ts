@@ -2,7 +2,7 @@
  * Decodes HPACK's Huffman code (RFC 7541, section 5.2 and appendix B).
  *
  * The code is canonical: codes of one length follow each other in the order of their symbols, and longer codes follow
- * shorter ones. So the lengths say it all, and the tree is built from them:
+ * shorter ones. So the lengths define the code, and the tree is built from them:
  *
  *     '0' 5 bits 00000, '1' 5 bits 00001, ... 'a' 5 bits 00011, ... ' ' 6 bits 010100, ... EOS 30 bits of 1
  *

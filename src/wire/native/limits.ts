@@ -75,7 +75,7 @@ export const SETTINGS_PER_SECOND_MAX = 50;
 /** Calls that are reset for no good reason (see reset-policy.ts), or that break the rules. Beyond: disconnected. */
 export const RESETS_PER_SECOND_MAX = 1000;
 
-/** A call that is reset sooner than this was begun for nothing. */
+/** A call that is reset sooner than this was wasted work. */
 export const RESET_EARLY_MS = 10;
 
 /** PINGs that come too early (see ping-policy.ts) before the client is disconnected. */
