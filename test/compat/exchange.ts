@@ -39,7 +39,8 @@ export type Method =
 /** Methods that are conversations. */
 export type StreamMethod = 'Watch' | 'LeaseKeepAlive' | WaitingMethod;
 /**
- * Methods with one request, whose responses depend on other calls. They are run like streams, so that those calls can be made meanwhile.
+ * Methods with one request, whose responses depend on other calls. They are run like streams, so that those calls can
+ * be made meanwhile.
  */
 export type WaitingMethod = 'Lock' | 'Campaign' | 'Observe';
 

@@ -148,7 +148,7 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     const member = `http://127.0.0.1:${members.port(0)}`;
     const put = { key: btoa('/a'), value: btoa('taken') };
     /** The response to a script of the page: a status, or nothing at all. */
-    const ask = (page: Page, url: string, mode: 'cors' | 'no-cors' = 'cors'): Promise<unknown> =>
+    const fetchFrom = (page: Page, url: string, mode: 'cors' | 'no-cors' = 'cors'): Promise<unknown> =>
       page.evaluate(
         `fetch('${url}', { method: 'POST', mode: '${mode}', headers: { 'content-type': 'text/plain' }, ` +
           `body: '${JSON.stringify(put)}' }).then((answer) => answer.status, () => 'unanswered')`,
@@ -156,8 +156,8 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
 
     const other = await chromium.open(`http://localhost:${members.port(0)}/metrics`);
     for (const path of ['/v3/kv/range', '/v3/kv/put', '/console/api/v3/kv/range']) {
-      expect(await ask(other, member + path), path).toBe('unanswered');
-      await ask(other, member + path, 'no-cors');
+      expect(await fetchFrom(other, member + path), path).toBe('unanswered');
+      await fetchFrom(other, member + path, 'no-cors');
     }
     await other.setContent(
       `<form method="post" enctype="text/plain" action="${member}/v3/kv/put">` +
@@ -168,7 +168,7 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
 
     const rebound = await chromium.open(`http://${REBOUND}:${members.port(0)}/metrics`);
     for (const path of ['/v3/kv/range', '/v3/kv/put', '/console/api/v3/kv/range', '/console/api/children']) {
-      expect(await ask(rebound, path), path).toBe(421);
+      expect(await fetchFrom(rebound, path), path).toBe(421);
     }
     expect(await rebound.evaluate("fetch('/debug/watchers').then(({ status }) => status)")).toBe(421);
     await rebound.goto(`http://${REBOUND}:${members.port(0)}/console/`);

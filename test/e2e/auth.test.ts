@@ -145,11 +145,11 @@ test('users and permissions are the same on all members, and no secret is in a l
 
   await cluster.down();
   const logs = await Promise.all(cluster.members.map(({ logFile }) => readFile(logFile, 'utf8')));
-  expectUntold(logs, [token, present(token.split('.')[0], 'its letters'), ROOT.password, ALICE.password]);
+  expectNotLogged(logs, [token, present(token.split('.')[0], 'its letters'), ROOT.password, ALICE.password]);
 });
 
 /** Neither in plain text, nor in base64, nor in hexadecimal. */
-function expectUntold(logs: readonly string[], tokens: readonly string[]): void {
+function expectNotLogged(logs: readonly string[], tokens: readonly string[]): void {
   const keys = ['shown/', 'given/', 'hidden-key'];
   const values = ['a-value-of-alice', 'a-value-of-root', 'a-given-value', 'value-99'];
   // The last are how hashes and signed tokens begin.

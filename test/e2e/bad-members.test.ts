@@ -161,8 +161,8 @@ test('a member with another --initial-cluster is rejected with the reason', asyn
     `--initial-cluster=stranger=${own},n1=${n1}`,
   ];
   const [program, ...first] = commandOf(undefined);
-  const isTold = (text: string): boolean => text.includes('a peer refuses to talk to this member');
-  const { stdout } = await runProgram(program, [...first, ...flags, '--log-outputs=stdout'], { until: isTold });
+  const hasRejection = (text: string): boolean => text.includes('a peer refuses to talk to this member');
+  const { stdout } = await runProgram(program, [...first, ...flags, '--log-outputs=stdout'], { until: hasRejection });
   expect(stdout).toMatch(/cluster ID mismatch: this is a member of cluster [0-9a-f]+, not of [0-9a-f]+/);
   await undisturbed();
   const without = flags.map((flag) => (flag.startsWith('--initial-cluster=') ? `--initial-cluster=n1=${n1}` : flag));

@@ -109,7 +109,7 @@ function endOfRecords(bytes: Buffer): number {
 }
 
 /** Flips bits in the middle of a file, between `from` and the end of what is not zero. */
-function damage(path: string, at: (size: number) => number): void {
+function corruptFile(path: string, at: (size: number) => number): void {
   const bytes = readFileSync(path);
   const position = at(bytes.length);
   for (let i = 0; i < 64; i++) bytes[position + i] = (bytes[position + i] ?? 0) ^ 0x5a;
@@ -131,7 +131,7 @@ test('a saved index is used at the next start; a corrupt one is rebuilt', async 
   };
   expect(await startAndStop()).toContain('"with-saved-index":false');
   expect(await startAndStop()).toContain('"with-saved-index":true');
-  damage(join(directory, 'member/INDEX'), (size) => Math.floor(size / 2));
+  corruptFile(join(directory, 'member/INDEX'), (size) => Math.floor(size / 2));
   const output = await startAndStop();
   expect(output).toContain('the saved index cannot be used: building it from the records');
   expect(output).toContain('"with-saved-index":false');
@@ -162,7 +162,7 @@ test('a log that is corrupt in its middle is rejected, and named', async () => {
   const directory = copy('damaged-log');
   const segment = segmentOf(directory);
   const used = readFileSync(segment).findLastIndex((byte) => byte !== 0);
-  damage(segment, () => Math.floor(used / 2));
+  corruptFile(segment, () => Math.floor(used / 2));
   const { code, stderr } = await rejected(directory);
   expect(code).toBe(1);
   expect(stderr).toContain('the write-ahead log is damaged');
@@ -172,7 +172,7 @@ test('a log that is corrupt in its middle is rejected, and named', async () => {
 
 test("corruption in LevelDB's log loses nothing: the write-ahead log has what was in it", async () => {
   const directory = copy('damaged-store');
-  damage(storeLogOf(directory), (size) => Math.floor(size / 2));
+  corruptFile(storeLogOf(directory), (size) => Math.floor(size / 2));
   const { count, output } = await keysServed(directory);
   expect(count).toBe(KEYS);
   expect(output).toContain('cut the end off a log of the store');

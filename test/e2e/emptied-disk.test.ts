@@ -15,7 +15,8 @@ import { putUntilTaken, QUICK_ELECTIONS, rolesIn, startCluster } from '../suppor
 const WITHIN_MS = 120_000;
 
 /**
- * Starts the member as a supervisor does, again and again: a joining member exits while no peer responds. Resolves to its log once a peer has responded.
+ * Starts the member as a supervisor does, again and again: a joining member exits while no peer responds. Resolves to
+ * its log once a peer has responded.
  */
 async function lastWords(member: Member): Promise<string> {
   const giveUpAt = Date.now() + WITHIN_MS;

@@ -59,7 +59,7 @@ async function changeMembers(client: Client): Promise<void> {
 }
 
 async function watchFromBefore(run: CrashRun, member: string): Promise<void> {
-  await run.ask(member, async (client) => {
+  await run.callMember(member, async (client) => {
     const startRevision = Math.max(1, run.workload.log.last - 20);
     await client.watch(PREFIX, { prefix: true, startRevision }).created;
   });
@@ -67,8 +67,8 @@ async function watchFromBefore(run: CrashRun, member: string): Promise<void> {
 
 /** The leader crashes when it, or another member, is asked. */
 async function byLeases(run: CrashRun): Promise<void> {
-  const ask = (member: string, name: 'LeaseTimeToLive' | 'LeaseKeepAlive'): Promise<void> =>
-    run.ask(member, (client) => client.raw(`/etcdserverpb.Lease/${name}`, ANY_LEASE));
+  const callMember = (member: string, name: 'LeaseTimeToLive' | 'LeaseKeepAlive'): Promise<void> =>
+    run.callMember(member, (client) => client.raw(`/etcdserverpb.Lease/${name}`, ANY_LEASE));
   const moments = [
     ['beforeLookupWhenLeaseTimeToLive', 'LeaseTimeToLive', 'leader'],
     ['beforeLookupWhenForwardLeaseTimeToLive', 'LeaseTimeToLive', 'follower'],
@@ -78,7 +78,7 @@ async function byLeases(run: CrashRun): Promise<void> {
   for (const [name, method, asked] of moments) {
     const leader = await run.leader();
     const follower = leader === 'n1' ? 'n2' : 'n1';
-    await run.crash(on(leader, name), () => ask(asked === 'leader' ? leader : follower, method));
+    await run.crash(on(leader, name), () => callMember(asked === 'leader' ? leader : follower, method));
   }
 }
 
@@ -87,7 +87,7 @@ async function byRequests(run: CrashRun): Promise<void> {
     Promise.all([
       run.workload.compact(50),
       watchFromBefore(run, 'n2'),
-      run.ask('n3', (client) => client.raw('/etcdserverpb.KV/RangeStream', ANY_RANGE)),
+      run.callMember('n3', (client) => client.raw('/etcdserverpb.KV/RangeStream', ANY_RANGE)),
     ]),
   );
 }
@@ -96,9 +96,9 @@ async function byRequests(run: CrashRun): Promise<void> {
 async function byMembership(run: CrashRun): Promise<void> {
   await run.crash(onEach(['afterIsMemberExist', 'beforeMoveLeader', 'beforeApplyOneConfChange']), () =>
     Promise.all([
-      run.ask('n1', (client) => client.memberRemove(1n)),
-      run.ask('n2', (client) => client.raw('/etcdserverpb.Maintenance/MoveLeader', TO_NOBODY)),
-      run.ask('n3', changeMembers),
+      run.callMember('n1', (client) => client.memberRemove(1n)),
+      run.callMember('n2', (client) => client.raw('/etcdserverpb.Maintenance/MoveLeader', TO_NOBODY)),
+      run.callMember('n3', changeMembers),
     ]),
   );
 }

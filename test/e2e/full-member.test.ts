@@ -22,12 +22,12 @@ const NAMES = ['n1', 'n2', 'n3'];
 /** More than a member holds that cannot write: its log waits for space then. */
 const PUTS = 24;
 
-interface Answer {
+interface ProbeResponse {
   readonly status: number;
   readonly text: string;
 }
 
-async function ask(endpoint: string, path: string): Promise<Answer> {
+async function getProbe(endpoint: string, path: string): Promise<ProbeResponse> {
   const response = await fetch(`http://${endpoint}${path}`, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
   return { status: response.status, text: await response.text() };
 }
@@ -60,20 +60,20 @@ test.skipIf(!hasMounts())(
         const path = join(directory, full, 'member/wal');
         const expected = `DISK FULL: ${path} (write-ahead log)`;
         await expect
-          .poll(() => ask(endpoint, '/health'))
+          .poll(() => getProbe(endpoint, '/health'))
           .toMatchObject({ status: 503, text: expect.stringContaining(expected) });
-        expect(await ask(endpoint, '/readyz')).toMatchObject({
+        expect(await getProbe(endpoint, '/readyz')).toMatchObject({
           status: 503,
           text: expect.stringContaining(`[-]disk_writable failed: the disk of the write-ahead log is full: ${path}\n`),
         });
-        expect(await ask(endpoint, '/livez')).toMatchObject({ status: 200 });
-        const { text } = await ask(endpoint, '/metrics');
+        expect(await getProbe(endpoint, '/livez')).toMatchObject({ status: 200 });
+        const { text } = await getProbe(endpoint, '/metrics');
         expect(text).toContain(`\nwatchraft_disk_full{part="write-ahead log",path="${path}"} 1\n`);
-        for (const other of others) expect(await ask(other, '/readyz')).toMatchObject({ status: 200 });
+        for (const other of others) expect(await getProbe(other, '/readyz')).toMatchObject({ status: 200 });
         expect((await cluster.look()).leader).not.toBe(full);
 
         await files.free();
-        await expect.poll(() => ask(endpoint, '/readyz')).toMatchObject({ status: 200 });
+        await expect.poll(() => getProbe(endpoint, '/readyz')).toMatchObject({ status: 200 });
         await using returned = connect({ endpoints: [endpoint] });
         expect((await returned.get('key-', { prefix: true, countOnly: true })).count).toBe(PUTS);
       } finally {

@@ -15,7 +15,7 @@ import { memoryLimitsOf } from '../../src/server/memory-limits.ts';
 import { takePorts } from '../support/ports.ts';
 import { running, type Target } from '../support/servers.ts';
 import { startCluster } from '../support/test-cluster.ts';
-import { answerOf, WireClient } from '../support/wire-client.ts';
+import { responseOf, WireClient } from '../support/wire-client.ts';
 
 const MIB = 1024 * 1024;
 const MEMORY_MIB = Number(process.env['FULL_STORE_MIB'] ?? 0);
@@ -148,7 +148,7 @@ async function readEverything(member: Member, keys: number): Promise<void> {
   expect(kvs).toHaveLength(PAGE_KEYS);
 
   const stream = member.wire.serverStream('/etcdserverpb.KV/RangeStream', pb.RangeRequest.encode(ALL).finish());
-  const chunks = (await answerOf(stream)).messages.map((message) => pb.RangeStreamResponse.decode(message));
+  const chunks = (await responseOf(stream)).messages.map((message) => pb.RangeStreamResponse.decode(message));
   expect(chunks.reduce((sum, chunk) => sum + (chunk.range_response?.kvs?.length ?? 0), 0)).toBe(keys);
 }
 

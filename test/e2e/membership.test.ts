@@ -1,6 +1,6 @@
 /**
- * Membership changes through a follower, with Debian's etcdctl 3.4: it gets the same responses as from etcd. The same commands are run against three members of each, and what was printed is compared, ids and ports
- * aside.
+ * Membership changes through a follower, with Debian's etcdctl 3.4: it gets the same responses as from etcd. The same
+ * commands are run against three members of each, and what was printed is compared, ids and ports aside.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -44,7 +44,7 @@ async function sessionWith(cluster: LocalCluster): Promise<Session> {
 const inOrder = (_: string, members: string): string => `CLUSTER="${members.split(',').sort().join()}"`;
 
 /** Tried again while the response is this one, which only time will change. */
-async function patiently(session: Session, line: string, unlike: RegExp): Promise<string> {
+async function retrying(session: Session, line: string, unlike: RegExp): Promise<string> {
   for (;;) {
     const response = await session(line);
     if (!unlike.test(response)) return response;
@@ -76,8 +76,8 @@ async function transcript(server: string | undefined): Promise<readonly string[]
   const outputs: string[] = [];
   const say = async (line: string): Promise<void> => void outputs.push(`${line}: ${await session(line)}`);
   for (const line of REFUSED_AT_FIRST) await say(line);
-  outputs.push(await patiently(session, `member add n9 --peer-urls=${url(2)}`, /unhealthy/));
-  outputs.push(await patiently(session, `member add n4 --learner --peer-urls=${url(7)}`, /unhealthy/));
+  outputs.push(await retrying(session, `member add n9 --peer-urls=${url(2)}`, /unhealthy/));
+  outputs.push(await retrying(session, `member add n4 --learner --peer-urls=${url(7)}`, /unhealthy/));
   await say('member promote n4');
   await say(`member add n5 --learner --peer-urls=${url(5)}`);
   await say('member remove n4');
@@ -88,7 +88,7 @@ async function transcript(server: string | undefined): Promise<readonly string[]
     (await client.memberList()).members.find(({ isLearner }) => isLearner),
     'the learner',
   );
-  outputs.push(`promoted: ${await patiently(session, `member promote ${id.toString(16)}`, /in sync with leader/)}`);
+  outputs.push(`promoted: ${await retrying(session, `member promote ${id.toString(16)}`, /in sync with leader/)}`);
   outputs.push(`once more: ${await session(`member promote ${id.toString(16)}`)}`);
   // A learner can be promoted before it has published its name. Until then it counts as not started, not as down.
   await expect.poll(async () => (await client.memberList()).members.map(({ name }) => name)).toContain(learner);

@@ -17,18 +17,18 @@ type Line = Readonly<Record<string, unknown>>;
 
 test('the log has the start, the data, the members and their changes, and each alarm', async () => {
   await using it = await running(watchraft, PORT, { flags: ['--quota-backend-bytes=100000000'] });
-  const ask = async (path: string, body: object): Promise<string> => {
+  const sendHttp = async (path: string, body: object): Promise<string> => {
     const response = await fetch(`http://${it.server.endpoint}/v3/${path}`, {
       method: 'POST',
       body: JSON.stringify(body),
     });
     return await response.text();
   };
-  const status = JSON.parse(await ask('maintenance/status', {})) as { header: { member_id: string } };
+  const status = JSON.parse(await sendHttp('maintenance/status', {})) as { header: { member_id: string } };
   const memberID = status.header.member_id;
-  await ask('maintenance/alarm', { action: 'ACTIVATE', memberID, alarm: 'NOSPACE' });
-  await ask('maintenance/alarm', { action: 'DEACTIVATE', memberID, alarm: 'NOSPACE' });
-  await ask('cluster/member/add', { peerURLs: ['http://127.0.0.1:1'], isLearner: true });
+  await sendHttp('maintenance/alarm', { action: 'ACTIVATE', memberID, alarm: 'NOSPACE' });
+  await sendHttp('maintenance/alarm', { action: 'DEACTIVATE', memberID, alarm: 'NOSPACE' });
+  await sendHttp('cluster/member/add', { peerURLs: ['http://127.0.0.1:1'], isLearner: true });
   expect(await it.server.kill('SIGTERM')).toEqual({ code: 0, signal: null });
   const lines = it.server.output
     .trim()
@@ -62,10 +62,10 @@ test("metrics have the clients' versions and the reasons why learners were not p
   await using it = await running(watchraft, PORT);
   const base = `http://${it.server.endpoint}`;
   const headers = { 'Grpc-Metadata-client-api-version': '3.6.0' };
-  const ask = (path: string, body: object): Promise<Response> =>
+  const sendHttp = (path: string, body: object): Promise<Response> =>
     fetch(`${base}/v3/cluster/member/${path}`, { method: 'POST', body: JSON.stringify(body), headers });
-  await ask('list', {});
-  await ask('promote', { ID: '1' });
+  await sendHttp('list', {});
+  await sendHttp('promote', { ID: '1' });
   const text = await (await fetch(`${base}/metrics`)).text();
   expect(text).toContain('etcd_server_client_requests_total{type="unary",client_api_version="3.6.0"} 2\n');
   expect(text).toContain('etcd_server_learner_promote_failures{Reason="etcdserver: member not found"} 1\n');
@@ -86,10 +86,10 @@ test('a member without a leader serves its metrics and its health', async () => 
     ];
     const alone = spawn(process.execPath, [ENTRY, ...flags], { stdio: 'ignore' });
     try {
-      const ask = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${PORT + 4}${path}`);
-      await expect.poll(async () => (await ask('/livez')).status).toBe(200);
-      expect(await (await ask('/metrics')).text()).toContain('etcd_server_has_leader 0\n');
-      expect((await ask('/health')).status).toBe(503);
+      const sendHttp = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${PORT + 4}${path}`);
+      await expect.poll(async () => (await sendHttp('/livez')).status).toBe(200);
+      expect(await (await sendHttp('/metrics')).text()).toContain('etcd_server_has_leader 0\n');
+      expect((await sendHttp('/health')).status).toBe(503);
     } finally {
       alone.kill('SIGTERM');
       await once(alone, 'exit');

@@ -105,11 +105,11 @@ test.skipIf(!hasEtcd())('three members restored from one file form a cluster, wh
     await client.put('key-7', 'again');
     // A new member gets a snapshot, because no log reaches back to before the restored one.
     const added = await learnerOf(cluster);
-    const place = present(
+    const restoredAddresses = present(
       cluster.members.find(({ name }) => name === added),
       'the new one',
     ).addresses;
-    await using late = connect({ endpoints: [`127.0.0.1:${place.clientPort}`] });
+    await using late = connect({ endpoints: [`127.0.0.1:${restoredAddresses.clientPort}`] });
     let found = 0;
     while (found < 20) found = (await late.get('key-', { prefix: true, serializable: true })).kvs.length;
   }),

@@ -45,7 +45,7 @@ test('three members serve only clients with a certificate', async () => {
   );
   for (const { addresses } of cluster.members)
     await expectPeersOnly(addresses.peerListen, present(tls, 'certificates'));
-  if (hasTools('etcdctl', 'curl')) await askFromOutside(endpoints, join(cluster.directory, 'tls'));
+  if (hasTools('etcdctl', 'curl')) await callFromOutside(endpoints, join(cluster.directory, 'tls'));
   const log = (): string => readFileSync(cluster.member('n1').logFile, 'utf8');
   await expect.poll(log).toContain('plain text on a port that speaks TLS');
   await expect.poll(log).toContain('the client has shown no certificate');
@@ -73,7 +73,7 @@ async function received(socket: Socket, text: string): Promise<string> {
   return all;
 }
 
-async function askFromOutside(endpoints: readonly string[], certificates: string): Promise<void> {
+async function callFromOutside(endpoints: readonly string[], certificates: string): Promise<void> {
   const file = (name: string): string => resolve(certificates, name);
   const etcdctl = await runProgram(
     'etcdctl',
@@ -114,7 +114,7 @@ test('members with self-made certificates use TLS with each other and with all c
     const certificateOf = ({ dataDir }: Member, side = 'client'): string =>
       readFileSync(join(dataDir, 'fixtures', side, 'cert.pem'), 'utf8');
     /** Resolves to what is there under k, once the member responds to a client that trusts its certificate. */
-    const askedOf = async (member: Member): Promise<string | undefined> => {
+    const valueAt = async (member: Member): Promise<string | undefined> => {
       const giveUpAt = Date.now() + READY_WITHIN_MS;
       for (;;) {
         try {
@@ -134,14 +134,14 @@ test('members with self-made certificates use TLS with each other and with all c
     try {
       await Promise.all(members.map((member) => member.start()));
       const [first, second] = [present(members[0], 'n1'), present(members[1], 'n2')];
-      expect(await Promise.all(members.map(askedOf))).toEqual([undefined, undefined, undefined]);
+      expect(await Promise.all(members.map(valueAt))).toEqual([undefined, undefined, undefined]);
       const own = members.flatMap((member) => [certificateOf(member), certificateOf(member, 'peer')]);
       expect(new Set(own).size).toBe(6);
 
       const endpoints = [clientEndpointOf(first.addresses)];
       await using client = connect({ endpoints, tls: { ca: certificateOf(first) } });
       await client.put('k', 'v');
-      expect(await Promise.all(members.map(askedOf))).toEqual(['v', 'v', 'v']);
+      expect(await Promise.all(members.map(valueAt))).toEqual(['v', 'v', 'v']);
       // A client that has not seen the certificate, or expects another one, must reject it.
       for (const ca of [undefined, certificateOf(second)]) {
         await using stranger = connect({ endpoints, tls: { ca }, deadlineMs: 1000 });
@@ -152,7 +152,7 @@ test('members with self-made certificates use TLS with each other and with all c
 
       await first.kill();
       await first.start();
-      expect(await askedOf(first)).toBe('v');
+      expect(await valueAt(first)).toBe('v');
       expect(certificateOf(first)).toBe(own[0]);
     } finally {
       await Promise.all(members.map((member) => member.kill()));

@@ -35,7 +35,7 @@ export interface WatchEvent {
   readonly object: KubeObject;
 }
 
-export interface Answer {
+export interface ApiResponse {
   readonly status: number;
   readonly body: KubeObject;
 }
@@ -101,10 +101,10 @@ export class ApiServer {
   }
 
   /** Rejects if no response comes. */
-  call(method: string, path: string, body?: KubeObject): Promise<Answer> {
+  call(method: string, path: string, body?: KubeObject): Promise<ApiResponse> {
     return new Promise((resolve, reject) => {
       const signal = AbortSignal.timeout(CALL_WITHIN_MS);
-      const asked = request({ ...this.#options(method, path), signal }, (response) => {
+      const outgoing = request({ ...this.#options(method, path), signal }, (response) => {
         response.setEncoding('utf8');
         let text = '';
         response.on('data', (chunk: string) => {
@@ -117,15 +117,15 @@ export class ApiServer {
           resolve({ status: response.statusCode ?? 0, body: said });
         });
       });
-      asked.on('error', reject);
-      asked.end(body === undefined ? undefined : JSON.stringify(body));
+      outgoing.on('error', reject);
+      outgoing.end(body === undefined ? undefined : JSON.stringify(body));
     });
   }
 
   /** Events, until the server ends the watch, or the consumer stops. */
   async *watch(path: string, signal: AbortSignal): AsyncGenerator<WatchEvent, void> {
-    const asked = request({ ...this.#options('GET', path), signal }).end();
-    const [response] = (await once(asked, 'response')) as [NodeJS.ReadableStream];
+    const outgoing = request({ ...this.#options('GET', path), signal }).end();
+    const [response] = (await once(outgoing, 'response')) as [NodeJS.ReadableStream];
     for await (const line of createInterface({ input: response })) yield JSON.parse(line) as WatchEvent;
   }
 

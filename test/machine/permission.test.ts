@@ -72,7 +72,7 @@ function rejection(work: () => void): ErrorCode | 'allowed' {
   }
 }
 
-const asked = (request: MachineRequest, author: Author = alice): ErrorCode | 'allowed' =>
+const outcomeOf = (request: MachineRequest, author: Author = alice): ErrorCode | 'allowed' =>
   rejection(() => checkRequest(auth, author, request, leased));
 
 const ALLOWED: readonly MachineRequest[] = [
@@ -90,8 +90,8 @@ const ALLOWED: readonly MachineRequest[] = [
 ];
 
 test.each(ALLOWED.map((request) => [request] as const))('allowed: %o', (request) => {
-  expect(asked(request)).toBe('allowed');
-  expect(asked(request, NOBODY)).toBe('userEmpty');
+  expect(outcomeOf(request)).toBe('allowed');
+  expect(outcomeOf(request, NOBODY)).toBe('userEmpty');
 });
 
 const DENIED: readonly MachineRequest[] = [
@@ -118,17 +118,17 @@ const DENIED: readonly MachineRequest[] = [
 ];
 
 test.each(DENIED.map((request) => [request] as const))('denied: %o', (request) => {
-  expect(asked(request)).toBe('permissionDenied');
-  expect(asked(request, NOBODY)).toBe('userEmpty');
-  expect(asked(request, auth.callerNamed('root'))).toBe('allowed');
-  expect(asked(request, 'member')).toBe('allowed');
+  expect(outcomeOf(request)).toBe('permissionDenied');
+  expect(outcomeOf(request, NOBODY)).toBe('userEmpty');
+  expect(outcomeOf(request, auth.callerNamed('root'))).toBe('allowed');
+  expect(outcomeOf(request, 'member')).toBe('allowed');
 });
 
 test('an old auth revision is reported first, also for a password that was right then', () => {
   const old = { ...alice, authRevision: alice.authRevision - 1 };
-  expect(asked(put('w1'), old)).toBe('oldAuthRevision');
-  expect(asked({ kind: 'authenticate', name: 'alice', token: 't' }, old)).toBe('oldAuthRevision');
-  expect(asked({ kind: 'authenticate', name: 'alice', token: 't' })).toBe('allowed');
+  expect(outcomeOf(put('w1'), old)).toBe('oldAuthRevision');
+  expect(outcomeOf({ kind: 'authenticate', name: 'alice', token: 't' }, old)).toBe('oldAuthRevision');
+  expect(outcomeOf({ kind: 'authenticate', name: 'alice', token: 't' })).toBe('allowed');
 });
 
 test('a read-only transaction needs the same permissions', () => {

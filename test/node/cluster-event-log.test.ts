@@ -18,7 +18,7 @@ const state = (
 ): ConstructorParameters<typeof ClusterEventLog>[2] => ({ membership: { list: () => members }, alarms: () => alarms });
 
 /** The messages for each state after the first, as `message id`. */
-function told(...states: readonly ReturnType<typeof state>[]): string[][] {
+function linesOf(...states: readonly ReturnType<typeof state>[]): string[][] {
   const logger = new MemoryLogger();
   const [first = state([]), ...later] = states;
   const news = new ClusterEventLog(logger, { clusterId: 0xcn, memberId: 1n }, first);
@@ -36,7 +36,14 @@ test('joins, promotions, new addresses and removals are logged once', () => {
   const both = [member(1n), member(2n, { isLearner: true })];
   const promoted = [member(1n), member(2n)];
   const moved = [member(1n), member(2n, { peerUrls: ['http://new:2380'] })];
-  const seen = told(state([member(1n)]), state(both), state(both), state(promoted), state(moved), state([member(1n)]));
+  const seen = linesOf(
+    state([member(1n)]),
+    state(both),
+    state(both),
+    state(promoted),
+    state(moved),
+    state([member(1n)]),
+  );
   expect(seen).toEqual([
     ['added member 2 http://n2:2380 true'],
     [],
@@ -50,7 +57,7 @@ test('each alarm is logged as a warning when it is raised and disarmed', () => {
   const nospace: Alarm = { memberId: 0xabn, type: 'nospace' };
   const corrupt: Alarm = { memberId: 0xabn, type: 'corrupt' };
   const members = [member(1n)];
-  const seen = told(state(members), state(members, [nospace]), state(members, [nospace, corrupt]), state(members));
+  const seen = linesOf(state(members), state(members, [nospace]), state(members, [nospace, corrupt]), state(members));
   expect(seen).toEqual([
     ['alarm raised NOSPACE 171'],
     ['alarm raised CORRUPT 171'],

@@ -32,7 +32,7 @@ const put = (cluster: MemoryCluster, { node }: MemoryMember, key: string): Promi
   return cluster.settled(node.propose({ kind: 'put', request }));
 };
 
-const told = (cluster: MemoryCluster): readonly string[] => cluster.errors.splice(0).map(({ name }) => name);
+const takeErrors = (cluster: MemoryCluster): readonly string[] => cluster.errors.splice(0).map(({ name }) => name);
 
 test.each(STATES)('a member without its data (%s) is rejected by the leader, which continues', async (state) => {
   const { cluster, leader, followers } = await started();
@@ -41,7 +41,7 @@ test.each(STATES)('a member without its data (%s) is rejected by the leader, whi
   emptied.emptyDisk();
   await emptied.start({ state });
   await cluster.until(() => cluster.errors.length > 0);
-  expect(new Set(told(cluster))).toEqual(new Set(['DataLostError']));
+  expect(new Set(takeErrors(cluster))).toEqual(new Set(['DataLostError']));
   await emptied.kill();
   await put(cluster, leader, 'still here');
   expect(leader.node.isLeader).toBe(true);
@@ -64,7 +64,7 @@ test.each(STATES)(
     expect(cluster.errors).toEqual([]);
     await behind.start();
     await cluster.pass(20_000);
-    expect(new Set(told(cluster))).toEqual(new Set(['DataLostError']));
+    expect(new Set(takeErrors(cluster))).toEqual(new Set(['DataLostError']));
     expect(behind.node.leader).toBe(0n);
     await leader.start();
     await cluster.until(() => behind.node.revision === revision);
@@ -100,7 +100,7 @@ test('a learner without its data is rejected, too, and catches up after it was a
   learner.emptyDisk();
   await learner.start();
   await cluster.until(() => cluster.errors.length > 0);
-  expect(new Set(told(cluster))).toEqual(new Set(['DataLostError']));
+  expect(new Set(takeErrors(cluster))).toEqual(new Set(['DataLostError']));
   await learner.kill();
   await cluster.settled(leader.node.changes.remove(id));
   const again = await cluster.settled(leader.node.changes.add(['http://m4:2380'], true));

@@ -310,13 +310,13 @@ test.each(['granted', 'imported'])(
     }
     // All end with one look at the time, at one of these milliseconds.
     await cluster.pass(4980);
-    const anew: Promise<unknown>[] = [];
+    const regrants: Promise<unknown>[] = [];
     for (const id of ids) {
       const revoked = leader.node.leases.revoke(id, NOBODY);
-      anew.push(Promise.allSettled([revoked, leader.node.leases.grant(id, 60, NOBODY)]));
+      regrants.push(Promise.allSettled([revoked, leader.node.leases.grant(id, 60, NOBODY)]));
       await cluster.pass(1);
     }
-    await cluster.settled(Promise.all(anew));
+    await cluster.settled(Promise.all(regrants));
     expect(await list(leader)).toHaveLength(ids.length);
     await cluster.pass(10_000);
     expect(await list(leader)).toHaveLength(ids.length);

@@ -38,10 +38,10 @@ test.each([1, 3])('in a cluster of %i, one member of which has little memory', a
   const cluster = new MemoryCluster(count, { settingsOf });
   await cluster.start();
   const small = cluster.members[count - 1] as MemoryMember;
-  const ask = async (proposal: Proposal, by: MemoryMember = cluster.members[0] as MemoryMember): Promise<Outcome> =>
+  const submit = async (proposal: Proposal, by: MemoryMember = cluster.members[0] as MemoryMember): Promise<Outcome> =>
     await cluster.settled(by.node.propose(proposal));
   const isRejected = async (proposal: Proposal, by?: MemoryMember): Promise<boolean> => {
-    const outcome = await ask(proposal, by).catch((error: unknown) => ({ ok: false, error: String(error) }));
+    const outcome = await submit(proposal, by).catch((error: unknown) => ({ ok: false, error: String(error) }));
     if (!outcome.ok) expect('error' in outcome && outcome.error).toMatch(/noSpace|space exceeded/);
     return !outcome.ok;
   };
@@ -59,15 +59,15 @@ test.each([1, 3])('in a cluster of %i, one member of which has little memory', a
   await cluster.leader();
   expect(await isRejected(put('another'))).toBe(true);
   await cluster.until(() => small.node.store.keys === keys);
-  expect(await ask(deleteAll)).toMatchObject({ ok: true, result: { deleted: keys } });
+  expect(await submit(deleteAll)).toMatchObject({ ok: true, result: { deleted: keys } });
   const { revision } = (cluster.members[0] as MemoryMember).node;
-  const compaction = await ask({
+  const compaction = await submit({
     kind: 'compaction',
     request: encodeCompaction({ kind: 'compaction', revision, physical: false }),
   });
   expect(compaction.ok).toBe(true);
   await cluster.until(() => cluster.members.every(({ node }) => node.store.finishedCompactRevision === revision));
-  await ask({
+  await submit({
     kind: 'alarm',
     request: encodeAlarm({ kind: 'alarm', action: 'deactivate', memberId: small.id, alarm: 'nospace' }),
   });

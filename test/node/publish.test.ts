@@ -15,7 +15,7 @@ test('a member without a leader logs that again and again, but more and more rar
   const logger = new MemoryLogger();
   const tries = 10_000;
   let tried = 0;
-  const introduced = publishAttributes({
+  const publishing = publishAttributes({
     clock,
     logger,
     identity: { clusterId: 1n, memberId: 1n, name: 'n1', peerUrls: [], clientUrls: [] },
@@ -32,7 +32,7 @@ test('a member without a leader logs that again and again, but more and more rar
     await new Promise((resolve) => setImmediate(resolve));
     clock.advance(100);
   }
-  await introduced;
+  await publishing;
   const said = logger.entries.map(({ message, fields }) => [message, fields['tries']]);
   expect(logger.entries[0]?.fields['needed']).toBe('2 of 3 members that reach each other');
   expect(said).toEqual(Array.from({ length: 14 }, (_, power) => ['waiting for a leader', 2 ** power]));

@@ -34,7 +34,7 @@ function settle(raft: Raft): Message[] {
   return sent;
 }
 
-function hear(raft: Raft, from: string, body: MessageBody, term = raft.term): Message[] {
+function deliver(raft: Raft, from: string, body: MessageBody, term = raft.term): Message[] {
   raft.step({ ...body, from, to: raft.id, term });
   return settle(raft);
 }
@@ -46,9 +46,9 @@ function leader(limits: Partial<Limits> = {}): Raft {
   const raft = start(bootstrapped(['1', '2', '3'], bytesOf('')), limits);
   raft.campaign();
   settle(raft);
-  hear(raft, '2', vote('requestPreVoteResponse'), raft.term + 1);
-  hear(raft, '2', vote('requestVoteResponse'));
-  for (const id of ['2', '3']) hear(raft, id, { kind: 'appendEntriesAccepted', index: 2 });
+  deliver(raft, '2', vote('requestPreVoteResponse'), raft.term + 1);
+  deliver(raft, '2', vote('requestVoteResponse'));
+  for (const id of ['2', '3']) deliver(raft, id, { kind: 'appendEntriesAccepted', index: 2 });
   expect(raft.isLeader).toBe(true);
   return raft;
 }
@@ -56,7 +56,7 @@ function leader(limits: Partial<Limits> = {}): Raft {
 function follower(limits: Partial<Limits> = {}): Raft {
   const raft = start(bootstrapped(['1', '2', '3'], bytesOf('')), limits);
   settle(raft);
-  hear(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 }, 5);
+  deliver(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 }, 5);
   expect(raft.leader).toBe('2');
   return raft;
 }
@@ -79,7 +79,7 @@ test('a follower says how many ticks may pass before one of them matters', () =>
   expect(idleTicks).toBe(LIMITS.electionTicks - 1);
   for (let tick = 0; tick < idleTicks; tick++) raft.tick();
   expect([raft.flush(), raft.idleTicks]).toEqual([false, 0]);
-  hear(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 });
+  deliver(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 });
   expect(raft.idleTicks).toBe(idleTicks);
   raft.readIndex();
   expect(raft.idleTicks, 'the question may time out').toBe(0);
@@ -106,7 +106,7 @@ test('proposals beyond the uncommitted limit are rejected until something is com
   expect(raft.propose([large]).kind).toBe('appended');
   settle(raft);
   expect(raft.propose([bytesOf('x')])).toEqual({ kind: 'refused', reason: 'tooManyUncommitted' });
-  hear(raft, '2', { kind: 'appendEntriesAccepted', index: 3 });
+  deliver(raft, '2', { kind: 'appendEntriesAccepted', index: 3 });
   expect(raft.propose([bytesOf('x'), bytesOf('y')]).kind).toBe('appended');
   expect(raft.propose([bytesOf('z')]).kind).toBe('refused');
 });
@@ -116,7 +116,7 @@ test('append messages are bounded in bytes, and the window in messages', () => {
   raft.propose(Array.from({ length: 20 }, () => bytesOf('0123456789')));
   const appends = ofKind(settle(raft), 'appendEntries').filter(({ to }) => to === '2');
   expect(appends.map(({ entries }) => entries.length)).toEqual([2, 2, 2]);
-  const more = ofKind(hear(raft, '2', { kind: 'appendEntriesAccepted', index: 6 }), 'appendEntries');
+  const more = ofKind(deliver(raft, '2', { kind: 'appendEntriesAccepted', index: 6 }), 'appendEntries');
   expect(more.filter(({ to, entries }) => to === '2' && entries.length > 0).length).toBe(2);
 });
 
@@ -149,7 +149,7 @@ test('forwarded reads and proposals are bounded, and given up without a response
   settle(raft);
   for (let i = 0; i < 10; i++) {
     raft.tick();
-    hear(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 });
+    deliver(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 });
     if (i < 9) expect(raft.readIndex()).toBeUndefined();
   }
   // `settle` has taken the outcomes with it; what counts is that there is space again.
@@ -171,7 +171,11 @@ test('after a change of the leader forwarded proposals are reported as lost, and
 
 test('a member that is not the leader rejects forwarded proposals definitely', () => {
   const raft = follower();
-  const sent = hear(raft, '3', { kind: 'propose', requestId: 9, proposals: [{ kind: 'normal', data: bytesOf('x') }] });
+  const sent = deliver(raft, '3', {
+    kind: 'propose',
+    requestId: 9,
+    proposals: [{ kind: 'normal', data: bytesOf('x') }],
+  });
   expect(ofKind(sent, 'proposeResponse')).toMatchObject([
     { to: '3', requestId: 9, verdict: { kind: 'refused', reason: 'noLeader' } },
   ]);
@@ -245,8 +249,8 @@ test('wrong use is an error', () => {
   const raft = leader();
   expect(() => raft.persisted(999)).toThrow('write 999 is not in flight');
   expect(() => raft.propose([])).toThrow('nothing to propose');
-  expect(() => hear(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 })).toThrow('both lead term');
-  expect(() => hear(raft, '2', { kind: 'appendEntriesAccepted', index: 99 })).toThrow('accepted 99, beyond');
+  expect(() => deliver(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 })).toThrow('both lead term');
+  expect(() => deliver(raft, '2', { kind: 'appendEntriesAccepted', index: 99 })).toThrow('accepted 99, beyond');
   expect(() => raft.step({ kind: 'timeoutNow', from: '2', to: '3', term: 1 })).toThrow('message for 3 came to 1');
   expect(() => start(bootstrapped(['1'], bytesOf('')), { electionTicks: 0 })).toThrow('electionTicks must be');
   expect(() => start(bootstrapped(['1'], bytesOf('')), { heartbeatTicks: 10 })).toThrow('must be above heartbeatTicks');
@@ -255,7 +259,7 @@ test('wrong use is an error', () => {
 test('a member with lazy commits learns of a commit with the next entries, when it is due, or when it waits for it', () => {
   const raft = leader();
   const accept = (index: number, lazyCommit: boolean) => {
-    return ofKind(hear(raft, '2', { kind: 'appendEntriesAccepted', index, lazyCommit }), 'appendEntries')
+    return ofKind(deliver(raft, '2', { kind: 'appendEntriesAccepted', index, lazyCommit }), 'appendEntries')
       .filter(({ to }) => to === '2')
       .map(({ commit, entries }) => [commit, entries.length]);
   };
@@ -280,8 +284,8 @@ test('a member with lazy commits learns of a commit with the next entries, when 
 
   propose();
   expect(accept(6, true)).toEqual([]);
-  hear(raft, '2', { kind: 'readIndex', requestId: 1 });
-  const response = hear(raft, '3', { kind: 'heartbeatResponse', round: 1 });
+  deliver(raft, '2', { kind: 'readIndex', requestId: 1 });
+  const response = deliver(raft, '3', { kind: 'heartbeatResponse', round: 1 });
   expect(ofKind(response, 'readIndexResponse')).toMatchObject([{ to: '2', index: 6 }]);
   const notified = ofKind(response, 'appendEntries').filter(({ to }) => to === '2');
   expect(notified).toMatchObject([{ commit: 6, entries: [] }]);
@@ -295,7 +299,7 @@ test('a removed member is served until it has learned of its removal', () => {
     ['2', 1],
     ['3', 1],
   ]);
-  const notified = ofKind(hear(raft, '2', { kind: 'appendEntriesAccepted', index: 3 }), 'appendEntries');
+  const notified = ofKind(deliver(raft, '2', { kind: 'appendEntriesAccepted', index: 3 }), 'appendEntries');
   expect(notified.map(({ to, commit }) => [to, commit])).toEqual([
     ['2', 3],
     ['3', 3],
@@ -303,7 +307,7 @@ test('a removed member is served until it has learned of its removal', () => {
   expect(raft.status().configuration).toEqual(configurationOf(['1', '2']));
   for (let i = 0; i < 10; i++) {
     raft.tick();
-    hear(raft, '2', { kind: 'heartbeatResponse', round: 0 });
+    deliver(raft, '2', { kind: 'heartbeatResponse', round: 0 });
   }
   expect(raft.status().progress.map(({ id }) => id)).toEqual(['1', '2']);
 });
@@ -317,7 +321,7 @@ function withTail(): Raft {
   const tail = [2, 3, 4].map((index) => ({ kind: 'normal', index, term: 1, data: bytesOf('x') }) as const);
   const raft = start({ ...stored, entries: [...stored.entries, ...tail] });
   settle(raft);
-  hear(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 }, 5);
+  deliver(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 }, 5);
   return raft;
 }
 
@@ -328,7 +332,7 @@ const append = (prevIndex: number, entries: readonly Entry[], commit: number, qu
 test('a follower commits only entries that the message has confirmed', () => {
   const raft = withTail();
   const entry = { kind: 'normal', index: 2, term: 1, data: bytesOf('x') } as const;
-  expect(ofKind(hear(raft, '2', append(1, [entry], 4)), 'appendEntriesAccepted')).toMatchObject([{ index: 2 }]);
+  expect(ofKind(deliver(raft, '2', append(1, [entry], 4)), 'appendEntriesAccepted')).toMatchObject([{ index: 2 }]);
   expect(raft.status()).toMatchObject({ commit: 2, lastIndex: 4 });
 });
 
@@ -385,15 +389,15 @@ test('a follower whose state machine is stuck takes only so much, and continues 
 
 test('a quiet append moves the commit index and gets a response only where the logs do not agree', () => {
   const raft = withTail();
-  expect(hear(raft, '2', append(3, [], 3, true))).toEqual([]);
+  expect(deliver(raft, '2', append(3, [], 3, true))).toEqual([]);
   expect(raft.status()).toMatchObject({ commit: 3 });
-  expect(hear(raft, '2', append(2, [], 2, true))).toEqual([]);
-  expect(hear(raft, '2', append(7, [], 7, true))).toMatchObject([{ kind: 'appendEntriesRejected', prevIndex: 7 }]);
+  expect(deliver(raft, '2', append(2, [], 2, true))).toEqual([]);
+  expect(deliver(raft, '2', append(7, [], 7, true))).toMatchObject([{ kind: 'appendEntriesRejected', prevIndex: 7 }]);
 });
 
 test('an old append is acknowledged as far as the logs certainly agree, and removes nothing', () => {
   const raft = withTail();
-  hear(raft, '2', append(2, [], 2));
-  expect(ofKind(hear(raft, '2', append(1, [], 1)), 'appendEntriesAccepted')).toMatchObject([{ index: 2 }]);
+  deliver(raft, '2', append(2, [], 2));
+  expect(ofKind(deliver(raft, '2', append(1, [], 1)), 'appendEntriesAccepted')).toMatchObject([{ index: 2 }]);
   expect(raft.status()).toMatchObject({ commit: 2, lastIndex: 4 });
 });

@@ -13,7 +13,7 @@ const COUNT = 3600;
 /** In no order. */
 const NAMES: readonly string[] = Array.from({ length: COUNT }, (_, i) => `n\u20ac${(i * 7919) % COUNT}`);
 
-const ask = (member: FakeMember, name: string, request: Uint8Array = new Uint8Array()): Promise<Uint8Array> => {
+const callMethod = (member: FakeMember, name: string, request: Uint8Array = new Uint8Array()): Promise<Uint8Array> => {
   const methods = (clock: Clock) => authMethods({ member, clock, ...testAuth(member) });
   return longResponse(methods, `/etcdserverpb.Auth/${name}`, request, { token: tokenOf('root') });
 };
@@ -27,14 +27,14 @@ function memberWith(change: (name: string) => AuthRequest): FakeMember {
 
 test('users', async () => {
   const member = memberWith((name) => ({ kind: 'authUserAdd', name, passwordHash: '', noPassword: true }));
-  const { users, header } = pb.AuthUserListResponse.decode(await ask(member, 'UserList'));
+  const { users, header } = pb.AuthUserListResponse.decode(await callMethod(member, 'UserList'));
   expect(users).toEqual([...NAMES, 'root'].sort());
   expect(Number(header?.revision)).toBe(member.revision);
 });
 
 test('roles', async () => {
   const member = memberWith((role) => ({ kind: 'authRoleAdd', role }));
-  expect(pb.AuthRoleListResponse.decode(await ask(member, 'RoleList')).roles).toEqual([...NAMES].sort());
+  expect(pb.AuthRoleListResponse.decode(await callMethod(member, 'RoleList')).roles).toEqual([...NAMES].sort());
 });
 
 test('permissions of a role', async () => {
@@ -42,7 +42,7 @@ test('permissions of a role', async () => {
   const names = NAMES.map((name) => name.slice(2));
   people(member, { big: names.map((key) => ({ type: 'write', key, rangeEnd: '' })) });
   const request = pb.AuthRoleGetRequest.encode({ role: 'big' }).finish();
-  const { perm } = pb.AuthRoleGetResponse.decode(await ask(member, 'RoleGet', request));
+  const { perm } = pb.AuthRoleGetResponse.decode(await callMethod(member, 'RoleGet', request));
   expect(perm.map(({ key }) => Buffer.from(key ?? []).toString())).toEqual([...names].sort());
   expect(perm[0]?.permType).toBe(1);
 });

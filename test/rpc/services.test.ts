@@ -95,7 +95,7 @@ const COMPACT = [pb.CompactionRequest, pb.CompactionResponse] as const;
 const ALARM = [pb.AlarmRequest, pb.AlarmResponse] as const;
 
 const key = Buffer.from('k');
-const pair = (name: string): Uint8Array => mvccpb.KeyValue.encode({ key: Buffer.from(name) }).finish();
+const encodedKv = (name: string): Uint8Array => mvccpb.KeyValue.encode({ key: Buffer.from(name) }).finish();
 const rejected = (code: ErrorCode): RequestError => new RequestError(code);
 const applied =
   (result: (Outcome & { ok: true })['result']): (() => Promise<Outcome>) =>
@@ -118,7 +118,7 @@ test('a range fails if the read index fails', async () => {
 
 test('the header has the revision of the range', async () => {
   const it = setup();
-  it.member.ranges = () => ({ kind: 'range', kvs: [pair('k')], more: true, count: 9, revision: 5 });
+  it.member.ranges = () => ({ kind: 'range', kvs: [encodedKv('k')], more: true, count: 9, revision: 5 });
   expect(await send(it, `${KV}Range`, RANGE, { key })).toEqual({
     header: { ...HEADER, revision: '5' },
     kvs: [{ key: 'aw==' }],
@@ -129,7 +129,7 @@ test('the header has the revision of the range', async () => {
 
 test('a write is logged with its original bytes', async () => {
   const it = setup();
-  it.member.outcome = applied(lazyResult({ kind: 'put', prevKv: pair('k'), revision: 8 }));
+  it.member.outcome = applied(lazyResult({ kind: 'put', prevKv: encodedKv('k'), revision: 8 }));
   const request = { key, value: Buffer.from('v'), prev_kv: true };
   expect(await send(it, `${KV}Put`, PUT, request)).toEqual({
     header: { ...HEADER, revision: '8' },
@@ -143,7 +143,7 @@ test('a write is logged with its original bytes', async () => {
 test('deletes, transactions and compactions return the result of applying them', async () => {
   const it = setup();
   it.member.outcome = applied(
-    lazyResult({ kind: 'deleteRange', deleted: 2, prevKvs: [pair('a'), pair('b')], revision: 9 }),
+    lazyResult({ kind: 'deleteRange', deleted: 2, prevKvs: [encodedKv('a'), encodedKv('b')], revision: 9 }),
   );
   expect(await send(it, `${KV}DeleteRange`, DELETE, { key })).toEqual({
     header: { ...HEADER, revision: '9' },

@@ -5,7 +5,7 @@ import * as http2 from 'node:http2';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Status } from '../../src/base/index.ts';
 import { signal } from '../support/signal.ts';
-import { answerOf } from '../support/wire-client.ts';
+import { responseOf } from '../support/wire-client.ts';
 import {
   bytes,
   duplex,
@@ -75,7 +75,7 @@ export function wireBreaksSuite(name: string, makeServer: MakeServer): void {
       });
       const call = running.client.duplex(OTHER);
       call.write(bytes('x'));
-      expect((await answerOf(call)).code).toBe(Status.internal);
+      expect((await responseOf(call)).code).toBe(Status.internal);
       await received.promise;
       await expectServing(running);
     });
@@ -111,7 +111,9 @@ export function wireBreaksSuite(name: string, makeServer: MakeServer): void {
       call.cancel();
       await thrown.promise;
       await running.client.unary('/test.Test/Ends', bytes('x'));
-      expect((await answerOf(running.client.serverStream('/test.Test/Writes', bytes('')))).code).toBe(Status.internal);
+      expect((await responseOf(running.client.serverStream('/test.Test/Writes', bytes('')))).code).toBe(
+        Status.internal,
+      );
       await expectServing(running);
       const messages = running.errors.map((error) => (error as Error).message);
       expect(messages.toSorted()).toEqual(['cancelled', 'cancelled, late', 'ended', 'ended, late', 'writable']);

@@ -6,7 +6,7 @@ import { RequestError, Status } from '../../src/base/index.ts';
 import { ProtocolError } from '../../src/codec/index.ts';
 import { type CallContext, type CallObserver, type Message, unobserved } from '../../src/wire/index.ts';
 import { signal } from '../support/signal.ts';
-import { answerOf } from '../support/wire-client.ts';
+import { responseOf } from '../support/wire-client.ts';
 import {
   bytes,
   duplex,
@@ -136,8 +136,8 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
         }),
         [OTHER]: { kind: 'serverStream', handler: () => Promise.reject(new RequestError('stopped')) },
       });
-      expect((await answerOf(client.duplex(METHOD))).message).toBe('etcdserver: no leader');
-      expect((await answerOf(client.serverStream(OTHER, bytes('')))).message).toBe('etcdserver: server stopped');
+      expect((await responseOf(client.duplex(METHOD))).message).toBe('etcdserver: no leader');
+      expect((await responseOf(client.serverStream(OTHER, bytes('')))).message).toBe('etcdserver: server stopped');
     });
 
     test.each(['rejects', 'says that it failed'])(
@@ -151,7 +151,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
             return void setImmediate(() => stream.fail(bug));
           }),
         });
-        const { code, message, messages } = await answerOf(client.duplex(METHOD));
+        const { code, message, messages } = await responseOf(client.duplex(METHOD));
         expect([code, message, messages.map(text)]).toEqual([Status.internal, 'internal error', ['begun']]);
         expect(errors).toEqual([bug]);
       },
@@ -188,7 +188,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
       });
       const call = running.client.duplex(OTHER);
       call.write(bytes('x'));
-      expect((await answerOf(call)).code).toBe(Status.internal);
+      expect((await responseOf(call)).code).toBe(Status.internal);
       await expectServing(running);
     });
   });
@@ -285,7 +285,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
       await client.unary(METHOD, bytes('late'), { deadlineMs: 1000 });
       const call = client.duplex(OTHER);
       call.end();
-      await answerOf(call);
+      await responseOf(call);
       await over.promise;
       expect(ended.toSorted()).toEqual(['served', 'conversation', 'late', 'rejected']);
     });
@@ -308,7 +308,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
       await running.client.unary(METHOD, bytes(''));
       const call = running.client.duplex(OTHER);
       call.end();
-      await answerOf(call);
+      await responseOf(call);
       await expectServing(running);
       running.client.close();
       await running.server.close(GRACE_MS);

@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { RequestError } from '../../src/base/index.ts';
 import type { MethodObserver } from '../../src/wire/index.ts';
 import { signal } from '../support/signal.ts';
-import { answerOf } from '../support/wire-client.ts';
+import { responseOf } from '../support/wire-client.ts';
 import {
   bytes,
   duplex,
@@ -240,7 +240,7 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
       const [asking, silent] = [client.duplex(METHOD), client.duplex(OTHER)];
       asking.write(bytes('in time'));
       silent.write(bytes('and nothing more'));
-      const responses = Promise.all([answerOf(asking), answerOf(silent)]);
+      const responses = Promise.all([responseOf(asking), responseOf(silent)]);
       await arrived.promise;
       // Longer than a test may take.
       const closed = server.close(600_000);
@@ -269,7 +269,7 @@ export function wireEndsSuite(name: string, makeServer: MakeServer): void {
       const call = client.duplex(METHOD);
       call.write(bytes('I stay'));
       await arrived.promise;
-      const response = answerOf(call);
+      const response = responseOf(call);
       const waiting = client.unary(OTHER, bytes('and I wait'));
       await asked.promise;
       await server.close(50);

@@ -6,7 +6,7 @@ import { Status } from '../../src/base/index.ts';
 import { streamedMessage } from '../../src/codec/index.ts';
 import type { DuplexStream } from '../../src/wire/index.ts';
 import { signal } from '../support/signal.ts';
-import { answerOf } from '../support/wire-client.ts';
+import { responseOf } from '../support/wire-client.ts';
 import {
   bytes,
   duplex,
@@ -42,7 +42,7 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
           stream.end();
         }),
       });
-      const response = await answerOf(client.serverStream(METHOD, bytes('n')));
+      const response = await responseOf(client.serverStream(METHOD, bytes('n')));
       expect(response.code).toBe(0);
       expect(response.messages.map(text)).toEqual(Array.from({ length: 100 }, (_, i) => `n${i}`));
     });
@@ -58,7 +58,7 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
         [OTHER]: unary(() => streamedMessage(20 * PART_BYTES, parts(20))),
       });
       const whole = text(Buffer.concat(Array.from({ length: 20 }, (_, i) => Buffer.alloc(PART_BYTES, i))));
-      const { code, messages } = await answerOf(client.serverStream(METHOD, bytes('')));
+      const { code, messages } = await responseOf(client.serverStream(METHOD, bytes('')));
       expect([code, ...messages.map(text).map((one) => (one === whole ? 'whole' : one))]).toEqual([
         0,
         'before',
@@ -86,7 +86,7 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
           stream.end({ code: Status.canceled, message: 'etcdserver: watch canceled' });
         }),
       });
-      expect(await answerOf(client.serverStream(METHOD, bytes('')))).toEqual({
+      expect(await responseOf(client.serverStream(METHOD, bytes('')))).toEqual({
         code: Status.canceled,
         message: 'etcdserver: watch canceled',
         messages: [bytes('first')],
@@ -101,7 +101,7 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
           stream.end({ code: Status.aborted, message: 'too late' });
         }),
       });
-      expect(await answerOf(client.serverStream(METHOD, bytes('')))).toMatchObject({ code: 0, messages: [] });
+      expect(await responseOf(client.serverStream(METHOD, bytes('')))).toMatchObject({ code: 0, messages: [] });
     });
 
     test('a bidirectional stream', async () => {
@@ -116,7 +116,7 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
       expect(text((await once(call, 'data'))[0])).toBe('re: a');
       call.write(bytes('b'));
       call.end();
-      expect(await answerOf(call)).toMatchObject({ code: 0, messages: [bytes('re: b')] });
+      expect(await responseOf(call)).toMatchObject({ code: 0, messages: [bytes('re: b')] });
     });
 
     test('a half-closed client is still served', async () => {
@@ -133,7 +133,7 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
       });
       const call = client.duplex(METHOD);
       call.end();
-      expect((await answerOf(call)).messages.map(text)).toEqual(['I go on', 'and on']);
+      expect((await responseOf(call)).messages.map(text)).toEqual(['I go on', 'and on']);
     });
 
     test('a cancelled conversation does not count as half-closed', async () => {
@@ -183,7 +183,7 @@ export function wireStreamsSuite(name: string, makeServer: MakeServer): void {
       const call = client.serverStream(METHOD, bytes(''));
       // Nothing is read until somebody listens. Buffers of both ends and the socket's lie between.
       expect(await held.promise).toBeLessThan(total / 2);
-      const response = await answerOf(call);
+      const response = await responseOf(call);
       expect(response.code).toBe(0);
       expect(response.messages.length).toBe(total);
       expect(response.messages.every((one) => one.equals(message))).toBe(true);

@@ -137,7 +137,7 @@ export class CrashRun implements AsyncDisposable {
   }
 
   /** Makes a call to one member. Its result does not matter: the member may be gone, or a watch may wait for it. */
-  async ask(member: string, call: (client: Client) => Promise<unknown>): Promise<void> {
+  async callMember(member: string, call: (client: Client) => Promise<unknown>): Promise<void> {
     const endpoint = this.cluster.endpoints[this.cluster.members.findIndex(({ name }) => name === member)] ?? '';
     await using client = connect({ endpoints: [endpoint], deadlineMs: DEADLINE_MS });
     const called = call(client).catch((error: unknown) => {

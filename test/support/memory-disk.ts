@@ -369,8 +369,8 @@ export class MemoryDisk implements Disk {
 
   #write(inode: Inode, bytes: Bytes, position: number): void {
     const faults = this.#faults;
-    const room = Math.max(0, inode.current.bytes.length - position) + Math.max(0, faults.freeBytes);
-    const fitting = Math.min(bytes.length, room, faults.writeFailsAfterBytes ?? bytes.length);
+    const freeBytesHere = Math.max(0, inode.current.bytes.length - position) + Math.max(0, faults.freeBytes);
+    const fitting = Math.min(bytes.length, freeBytesHere, faults.writeFailsAfterBytes ?? bytes.length);
     const failed = fitting < bytes.length || faults.writeFailsAfterBytes !== undefined;
     faults.writeFailsAfterBytes = undefined;
     if (fitting > 0) {

@@ -146,11 +146,11 @@ export async function shakeHands(port: number, options: ConnectionOptions = {}):
 }
 
 /** The response of a server over HTTP/1; empty if it closes the connection instead. */
-export async function askHttp(port: number, options: ConnectionOptions = {}): Promise<string> {
+export async function requestHttp(port: number, options: ConnectionOptions = {}): Promise<string> {
   return await peerConnected(await dial(port, options), 'GET /hello HTTP/1.0\r\n\r\n');
 }
 
-export async function askPlain(port: number, text: string): Promise<string> {
+export async function requestPlain(port: number, text: string): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   socket.on('error', () => {});
   await once(socket, 'connect');

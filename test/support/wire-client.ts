@@ -3,7 +3,7 @@
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 
-export interface Answer {
+export interface CallResponse {
   readonly code: number;
   readonly message: string;
   /** The message or messages of the response, in order. */
@@ -35,7 +35,7 @@ export class WireClient {
     method: string,
     request: Uint8Array,
     options: { readonly metadata?: grpc.Metadata; readonly deadlineMs?: number; readonly signal?: AbortSignal } = {},
-  ): Promise<Answer> {
+  ): Promise<CallResponse> {
     return new Promise((resolve) => {
       const call = this.#client.makeUnaryRequest(
         method,
@@ -71,9 +71,9 @@ export class WireClient {
 }
 
 /** Reads a stream to its end. */
-export function answerOf(
+export function responseOf(
   call: grpc.ClientReadableStream<Buffer> | grpc.ClientDuplexStream<Buffer, Buffer>,
-): Promise<Answer> {
+): Promise<CallResponse> {
   const messages: Buffer[] = [];
   call.on('data', (message: Buffer) => messages.push(message));
   return new Promise((resolve) => {

@@ -9,14 +9,14 @@ import { runProgram } from '../support/run-program.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 import {
-  askHttp,
-  askPlain,
   authority,
   CertificateFiles,
   dial,
   HOSTS,
   PROTOCOL,
   plainPort,
+  requestHttp,
+  requestPlain,
   type ServeOptions,
   serveTls,
   shakeHands,
@@ -62,8 +62,8 @@ describe('both protocols', () => {
     const response = await client.unary(WHO, Buffer.from(''));
     client.close();
     expect(response).toMatchObject({ code: 0, messages: [Buffer.from('nobody')] });
-    expect(await askHttp(port.port)).toMatch(/200 OK[^]*hello$/);
-    expect(await askHttp(port.port, { ALPNProtocols: ['http/1.1'] })).toMatch(/200 OK[^]*hello$/);
+    expect(await requestHttp(port.port)).toMatch(/200 OK[^]*hello$/);
+    expect(await requestHttp(port.port, { ALPNProtocols: ['http/1.1'] })).toMatch(/200 OK[^]*hello$/);
     expect(await shakeHands(port.port, { ALPNProtocols: ['http/1.1', 'h2'] })).toMatchObject({ alpn: 'h2' });
     expect(await shakeHands(port.port, { ALPNProtocols: ['h2'] })).toMatchObject({ alpn: 'h2', protocol: 'TLSv1.3' });
     await expect(shakeHands(port.port, { ALPNProtocols: ['h3'] })).rejects.toThrow(/no application protocol/);
@@ -112,7 +112,7 @@ describe('versions and cipher suites', () => {
     if (agreed === undefined) await expect(shakeHands(port.port, client)).rejects.toThrow();
     else expect(await shakeHands(port.port, client)).toMatchObject(agreed);
     expect(port.refused).toHaveLength(agreed === undefined ? 1 : 0);
-    expect(await askHttp(port.port)).toMatch(/hello$/);
+    expect(await requestHttp(port.port)).toMatch(/hello$/);
   });
 });
 
@@ -168,13 +168,13 @@ describe('a client must show a certificate', () => {
   test.each(cases)('%s', async (_, issue, options, problem) => {
     await using port = await serveKnown(options);
     const shown = await issue();
-    const received = await askHttp(port.port, shown).catch(() => '');
+    const received = await requestHttp(port.port, shown).catch(() => '');
     if (problem === undefined) expect(received).toMatch(/hello$/);
     else expect(received).toBe('');
     expect(port.refused.map(({ error }) => error)).toEqual(
       problem === undefined ? [] : [expect.stringContaining(problem)],
     );
-    expect(await askHttp(port.port, await good()).catch(() => 'refused')).toMatch(
+    expect(await requestHttp(port.port, await good()).catch(() => 'refused')).toMatch(
       options.objection === undefined && (options.allowed === undefined || problem === undefined) ? /hello$/ : /^$/,
     );
   });
@@ -183,11 +183,11 @@ describe('a client must show a certificate', () => {
     const revoked = await ca.issue({ commonName: 'revoked' });
     const list = server.write('crl', ca.revoke([(await ca.issue({ commonName: 'other' })).cert, revoked.cert]));
     await using port = await serveKnown({ files: { revoked: list } });
-    expect(await askHttp(port.port, revoked)).toBe('');
+    expect(await requestHttp(port.port, revoked)).toBe('');
     expect(port.refused).toMatchObject([
       { error: expect.stringMatching(/^the certificate with the number \w+ is revoked$/) },
     ]);
-    expect(await askHttp(port.port, await good())).toMatch(/hello$/);
+    expect(await requestHttp(port.port, await good())).toMatch(/hello$/);
   });
 
   test('the certificate is checked in each connection, because sessions are not resumed', async () => {
@@ -202,7 +202,7 @@ describe('a client must show a certificate', () => {
       first.resume();
       await once(first, 'close');
       const again = { maxVersion, ...(session === undefined ? {} : { session }) };
-      expect(await askHttp(port.port, again).catch(() => '')).toBe('');
+      expect(await requestHttp(port.port, again).catch(() => '')).toBe('');
     }
   });
 });
@@ -211,11 +211,11 @@ describe('who does not speak TLS', () => {
   test('gets a response if it speaks HTTP, and is disconnected otherwise', async () => {
     await using port = await serve();
     const other = await dial(port.port);
-    expect(await askPlain(port.port, 'GET /hello HTTP/1.1\r\n\r\n')).toBe(
+    expect(await requestPlain(port.port, 'GET /hello HTTP/1.1\r\n\r\n')).toBe(
       'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n',
     );
-    expect(await askPlain(port.port, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')).toBe('');
-    await askPlain(port.port, '\u0016\u0003\u0001garbage garbage garbage');
+    expect(await requestPlain(port.port, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')).toBe('');
+    await requestPlain(port.port, '\u0016\u0003\u0001garbage garbage garbage');
     expect(port.refused.map(({ error }) => error)).toEqual([
       'plain text on a port that speaks TLS',
       'plain text on a port that speaks TLS',
@@ -238,9 +238,9 @@ describe('who does not speak TLS', () => {
     socket.on('error', () => {});
     await once(socket, 'connect');
     socket.write(text);
-    expect(await askHttp(port.port)).toMatch(/hello$/);
+    expect(await requestHttp(port.port)).toMatch(/hello$/);
     clock.advance(1233);
-    expect(await askHttp(port.port)).toMatch(/hello$/);
+    expect(await requestHttp(port.port)).toMatch(/hello$/);
     expect(port.refused).toEqual([]);
     const closed = once(socket, 'close');
     clock.advance(1);
@@ -254,7 +254,7 @@ describe('who does not speak TLS', () => {
     socket.on('error', () => {});
     await once(socket, 'connect');
     socket.write('\u0016\u0003\u0001');
-    expect(await askHttp(port.port)).toMatch(/hello$/);
+    expect(await requestHttp(port.port)).toMatch(/hello$/);
     const closed = once(socket, 'close');
     await port[Symbol.asyncDispose]();
     await closed;
@@ -267,7 +267,7 @@ test('a TLS client on a plain port is disconnected and reported', async () => {
   const { port: number } = await port.listen('127.0.0.1', 0);
   await expect(dial(number)).rejects.toThrow();
   expect(rejected).toMatchObject([{ error: 'TLS on a port that does not speak it' }]);
-  expect(await askPlain(number, 'GET /hello HTTP/1.0\r\n\r\n')).toMatch(/hello$/);
+  expect(await requestPlain(number, 'GET /hello HTTP/1.0\r\n\r\n')).toMatch(/hello$/);
   await port.close(0);
 });
 
@@ -275,7 +275,7 @@ test('a client that rejects the certificate is reported', async () => {
   await using port = await serve();
   await expect(dial(port.port, { ca: (await Authority.make('another CA')).cert })).rejects.toThrow();
   await expect(dial(port.port, { host: '127.0.0.1', servername: 'elsewhere.example' })).rejects.toThrow(/altnames/);
-  expect(await askHttp(port.port)).toMatch(/hello$/);
+  expect(await requestHttp(port.port)).toMatch(/hello$/);
 });
 
 test.skipIf(!hasTools('curl'))('a client that says why it rejects the certificate is reported with that', async () => {

@@ -11,7 +11,15 @@ import type { Method } from '../../src/wire/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
-import { askHttp, authority, CertificateFiles, HOSTS, PROTOCOL, serveTls, shakeHands } from '../support/tls-world.ts';
+import {
+  authority,
+  CertificateFiles,
+  HOSTS,
+  PROTOCOL,
+  requestHttp,
+  serveTls,
+  shakeHands,
+} from '../support/tls-world.ts';
 import { WireClient } from '../support/wire-client.ts';
 
 let directory: string;
@@ -136,10 +144,10 @@ test('a certificate that is revoked later is rejected from then on', async () =>
   const revoked = made.write('crl', ca.revoke([]));
   await using port = await serveTls({ files: { ...pair, trustedCas, revoked }, clock, requireCertificate: true });
   const client = await ca.issue({ commonName: 'client' });
-  expect(await askHttp(port.port, client)).toMatch(/hello$/);
+  expect(await requestHttp(port.port, client)).toMatch(/hello$/);
   made.write('crl', ca.revoke([client.cert]));
   clock.advance(LOOK_MS);
-  expect(await askHttp(port.port, client).catch(() => '')).toBe('');
+  expect(await requestHttp(port.port, client).catch(() => '')).toBe('');
   expect(port.refused).toMatchObject([{ error: expect.stringContaining('is revoked') }]);
 });
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { selfSigned } from '../../src/tls/index.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
-import { askHttp, serveTls } from '../support/tls-world.ts';
+import { requestHttp, serveTls } from '../support/tls-world.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 
@@ -27,7 +27,7 @@ test('a certificate is made for its hosts, and used until it expires or is corru
     const ca = readFileSync(first.certPath, 'utf8');
     const [cert, key] = [first.certPath, first.keyPath].map((file) => ({ flag: 'auto-tls', path: file }));
     await using port = await serveTls({ files: { cert, key } });
-    expect(await askHttp(port.port, { ca })).toMatch(/hello$/);
+    expect(await requestHttp(port.port, { ca })).toMatch(/hello$/);
 
     expect((await selfSigned({ ...options, wall: now + 2 * YEAR_MS - 60_000 })).isNew).toBe(false);
     expect(readFileSync(first.certPath, 'utf8')).toBe(ca);

@@ -11,11 +11,11 @@ import { MemoryLogger } from '../support/memory-logger.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 import {
-  askHttp,
   authority,
   CertificateFiles,
   HOSTS,
   PROTOCOL,
+  requestHttp,
   type ServeOptions,
   serveTls,
   type TlsPort,
@@ -47,7 +47,7 @@ function serve(options: Partial<ServeOptions>): Promise<TlsPort> {
 }
 
 const isLetIn = async (port: TlsPort, shown: Issued): Promise<boolean> =>
-  (await askHttp(port.port, shown).catch(() => '')).endsWith('hello');
+  (await requestHttp(port.port, shown).catch(() => '')).endsWith('hello');
 
 describe('a trusted issuing CA without its root', () => {
   test('accepts its own clients only, also after the files were read again', async () => {
@@ -74,8 +74,8 @@ describe('a trusted issuing CA without its root', () => {
       clock: new SteppedClock(),
       logger: new MemoryLogger(),
     });
-    expect(await askHttp(port.port, { ca: credentials.current.options.ca })).toMatch(/hello$/);
-    await expect(askHttp(port.port, { ca: issuer.cert })).rejects.toThrow('unable to get issuer certificate');
+    expect(await requestHttp(port.port, { ca: credentials.current.options.ca })).toMatch(/hello$/);
+    await expect(requestHttp(port.port, { ca: issuer.cert })).rejects.toThrow('unable to get issuer certificate');
   });
 });
 

@@ -1,6 +1,6 @@
 /**
- * The client's end of a connection, used by members to call other members, and by replicas to call their upstream. Frames, header blocks, windows and output
- * work as on the server (connection.ts); only the roles are exchanged:
+ * The client's end of a connection, used by members to call other members, and by replicas to call their upstream.
+ * Frames, header blocks, windows and output work as on the server (connection.ts); only the roles are exchanged:
  *
  *     client    preface, SETTINGS | HEADERS, DATA ...                   PING after a long silence
  *     server    SETTINGS          | HEADERS, DATA ..., HEADERS: status

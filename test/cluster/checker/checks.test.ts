@@ -9,7 +9,7 @@ import {
   checkWatches,
   checkWrites,
 } from '../../../cluster/checker/index.ts';
-import { del, deleted, logOf, pair, put, read, refused, swap, toldOf, unanswered, wrote } from './histories.ts';
+import { del, deleted, historyOf, logOf, pair, put, read, refused, swap, unanswered, wrote } from './histories.ts';
 
 const texts = ({ findings }: Check): readonly string[] => findings.texts;
 
@@ -169,57 +169,57 @@ describe('reads', () => {
 
 describe('watches', () => {
   const log = logOf([wrote('a', '1')], [wrote('b', '2')], [wrote('a', '3'), wrote('b', '3')], [deleted('a')]);
-  const judged = (...watchers: readonly ReturnType<typeof toldOf>[]): readonly string[] =>
+  const judged = (...watchers: readonly ReturnType<typeof historyOf>[]): readonly string[] =>
     texts(checkWatches(watchers, log, 5, 0));
 
   test('all of it, once, in order', () => {
-    expect(judged(toldOf(log, [2, 3, 4, 5]))).toEqual([]);
-    expect(judged(toldOf(log, [2, 4, 5], { prefix: 'a' }))).toEqual([]);
-    expect(judged(toldOf(log, [2, 3, 4], { without: 'delete' }))).toEqual([]);
-    expect(judged(toldOf(log, [5], { without: 'put' }))).toEqual([]);
-    expect(judged(toldOf(log, [4, 5], { from: 4 }))).toEqual([]);
+    expect(judged(historyOf(log, [2, 3, 4, 5]))).toEqual([]);
+    expect(judged(historyOf(log, [2, 4, 5], { prefix: 'a' }))).toEqual([]);
+    expect(judged(historyOf(log, [2, 3, 4], { without: 'delete' }))).toEqual([]);
+    expect(judged(historyOf(log, [5], { without: 'put' }))).toEqual([]);
+    expect(judged(historyOf(log, [4, 5], { from: 4 }))).toEqual([]);
   });
 
   test('an event that is lost: in the middle, at the end, all', () => {
-    expect(judged(toldOf(log, [2, 4, 5]))).toEqual(['w: was never told of revision 3']);
-    expect(judged(toldOf(log, [2, 3, 4]))).toEqual(['w: was never told of revision 5']);
-    expect(judged(toldOf(log, []))).toHaveLength(4);
+    expect(judged(historyOf(log, [2, 4, 5]))).toEqual(['w: was never told of revision 3']);
+    expect(judged(historyOf(log, [2, 3, 4]))).toEqual(['w: was never told of revision 5']);
+    expect(judged(historyOf(log, []))).toHaveLength(4);
   });
 
   test('an event that is doubled', () => {
-    expect(judged(toldOf(log, [2, 3, 3, 4, 5]))).toEqual(['w: was told of revision 3 twice']);
-    expect(judged(toldOf(log, [2, 3, 4, 5, 5]))).toEqual(['w: was told of revision 5 twice']);
+    expect(judged(historyOf(log, [2, 3, 3, 4, 5]))).toEqual(['w: was told of revision 3 twice']);
+    expect(judged(historyOf(log, [2, 3, 4, 5, 5]))).toEqual(['w: was told of revision 5 twice']);
   });
 
   test('events out of order', () => {
-    expect(judged(toldOf(log, [2, 4, 3, 5]))).toEqual([
+    expect(judged(historyOf(log, [2, 4, 3, 5]))).toEqual([
       'w: was never told of revision 3',
       'w: was told of revision 3 out of order',
     ]);
   });
 
   test('an event outside of its range', () => {
-    expect(judged(toldOf(log, [2, 3, 4, 5], { prefix: 'a' }))).toEqual(['w: was told of revision 3 wrongly']);
+    expect(judged(historyOf(log, [2, 3, 4, 5], { prefix: 'a' }))).toEqual(['w: was told of revision 3 wrongly']);
   });
 
   test('an incomplete revision', () => {
-    const part = toldOf(log, [2, 3, 4, 5]);
-    const other = toldOf(log, [4], { prefix: 'a' });
+    const part = historyOf(log, [2, 3, 4, 5]);
+    const other = historyOf(log, [4], { prefix: 'a' });
     const marks = part.marks.with(2, other.marks[0] ?? 0);
     expect(judged({ ...part, marks })).toEqual(['w: was told of other events at revision 4']);
   });
 
   test('gaps by a requested compaction, and others', () => {
-    const gapped = toldOf(log, [2, 4, 5], { gaps: [{ from: 3, to: 4 }] });
+    const gapped = historyOf(log, [2, 4, 5], { gaps: [{ from: 3, to: 4 }] });
     expect(texts(checkWatches([gapped], log, 5, 4))).toEqual([]);
     expect(texts(checkWatches([gapped], log, 5, 3))).toEqual([
       'w: was cancelled for a compaction at 4, which nobody asked for',
     ]);
-    const needless = toldOf(log, [2, 3, 4, 5], { gaps: [{ from: 4, to: 3 }] });
+    const needless = historyOf(log, [2, 3, 4, 5], { gaps: [{ from: 4, to: 3 }] });
     expect(texts(checkWatches([needless], log, 5, 4))).toHaveLength(1);
-    const more = toldOf(log, [2, 5], { gaps: [{ from: 3, to: 4 }] });
+    const more = historyOf(log, [2, 5], { gaps: [{ from: 3, to: 4 }] });
     expect(texts(checkWatches([more], log, 5, 4))).toEqual(['w: was never told of revision 4']);
-    const twice = toldOf(log, [5], {
+    const twice = historyOf(log, [5], {
       gaps: [
         { from: 2, to: 3 },
         { from: 3, to: 5 },
@@ -229,25 +229,27 @@ describe('watches', () => {
   });
 
   test('progress that is ahead of events, or behind them', () => {
-    const told = (after: number, revision: number): ReturnType<typeof toldOf> =>
-      toldOf(log, [2, 3, 4, 5], { progress: [{ after, revision }] });
-    expect(judged(told(2, 3))).toEqual([]);
-    expect(judged(told(4, 9))).toEqual([]);
-    expect(judged(told(3, 3))).toEqual(['w: got progress to revision 3 after an event of revision 4']);
-    expect(judged(told(2, 4))).toEqual(['w: was told that all up to revision 4 had come, and then of revision 4']);
+    const watcherWith = (after: number, revision: number): ReturnType<typeof historyOf> =>
+      historyOf(log, [2, 3, 4, 5], { progress: [{ after, revision }] });
+    expect(judged(watcherWith(2, 3))).toEqual([]);
+    expect(judged(watcherWith(4, 9))).toEqual([]);
+    expect(judged(watcherWith(3, 3))).toEqual(['w: got progress to revision 3 after an event of revision 4']);
+    expect(judged(watcherWith(2, 4))).toEqual([
+      'w: was told that all up to revision 4 had come, and then of revision 4',
+    ]);
   });
 
   test('a watch that ended', () => {
-    expect(judged(toldOf(log, [2, 3, 4, 5], { failure: 'no more' }))).toEqual(['w: its watch ended: no more']);
+    expect(judged(historyOf(log, [2, 3, 4, 5], { failure: 'no more' }))).toEqual(['w: its watch ended: no more']);
   });
 
   test('previous key-values', () => {
-    const told = (previous: number): ReturnType<typeof toldOf> =>
-      toldOf(log, [2, 3, 4, 5], { previous: [{ revision: 4, key: 'a', previous }] });
-    expect(judged(told(2))).toEqual([]);
-    expect(judged(told(3))).toEqual(['w: was told that before revision 4 a was of revision 3, not 2']);
-    expect(judged(told(0))).toHaveLength(1);
-    expect(texts(checkWatches([told(0)], log, 5, 4))).toEqual([]);
+    const watcherWith = (previous: number): ReturnType<typeof historyOf> =>
+      historyOf(log, [2, 3, 4, 5], { previous: [{ revision: 4, key: 'a', previous }] });
+    expect(judged(watcherWith(2))).toEqual([]);
+    expect(judged(watcherWith(3))).toEqual(['w: was told that before revision 4 a was of revision 3, not 2']);
+    expect(judged(watcherWith(0))).toHaveLength(1);
+    expect(texts(checkWatches([watcherWith(0)], log, 5, 4))).toEqual([]);
   });
 });
 

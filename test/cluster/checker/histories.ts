@@ -14,7 +14,7 @@ import { markOf, RevisionLog } from '../../../cluster/checker/index.ts';
 
 type Time = readonly [invokedAt: number, completedAt: number];
 
-const answered = ([invokedAt, completedAt]: Time, revision: number) => ({
+const completed = ([invokedAt, completedAt]: Time, revision: number) => ({
   outcome: 'ok' as const,
   invokedAt,
   completedAt,
@@ -25,7 +25,7 @@ export const put = (key: string, value: string, time: Time, revision = 0): Put =
   kind: 'put',
   key,
   value,
-  ...answered(time, revision),
+  ...completed(time, revision),
 });
 
 export const pair = (key: string, other: string, value: string, time: Time, revision = 0): PairPut => ({
@@ -33,14 +33,14 @@ export const pair = (key: string, other: string, value: string, time: Time, revi
   key,
   other,
   value,
-  ...answered(time, revision),
+  ...completed(time, revision),
 });
 
 export const del = (key: string, found: boolean, time: Time, revision = 0): Delete => ({
   kind: 'delete',
   key,
   found,
-  ...answered(time, revision),
+  ...completed(time, revision),
 });
 
 export const read = (key: string, seen: string | undefined, time: Time, revision = 0): Read => ({
@@ -48,7 +48,7 @@ export const read = (key: string, seen: string | undefined, time: Time, revision
   key,
   seen,
   serializable: false,
-  ...answered(time, revision),
+  ...completed(time, revision),
 });
 
 export const swap = (
@@ -64,7 +64,7 @@ export const swap = (
   value,
   swapped: result.swapped,
   seen: result.seen,
-  ...answered(time, revision),
+  ...completed(time, revision),
 });
 
 /** The same operation without a response. */
@@ -88,7 +88,7 @@ export function logOf(...revisions: readonly (readonly LoggedEvent[])[]): Revisi
 }
 
 /** A watcher that received these revisions, of those in the log. */
-export function toldOf(
+export function historyOf(
   log: RevisionLog,
   revisions: readonly number[],
   rest: Partial<WatcherHistory> = {},

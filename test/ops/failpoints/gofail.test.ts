@@ -13,26 +13,26 @@ afterEach(() => {
   for (const name of FAILPOINTS) failpoints.disarm(name);
 });
 
-async function ask(method: string, path: string, body?: string): Promise<{ status: number; text: string }> {
+async function sendHttp(method: string, path: string, body?: string): Promise<{ status: number; text: string }> {
   const url = `http://127.0.0.1:${server.port}${path}`;
   const response = await fetch(url, { method, ...(body === undefined ? {} : { body }) });
   return { status: response.status, text: await response.text() };
 }
 
 test('a failpoint is set, read, counted and turned off', async () => {
-  expect(await ask('GET', '/beforeCommit')).toEqual({ status: 200, text: '\n' });
-  expect(await ask('PUT', '/beforeCommit', '2*return("x")')).toEqual({ status: 204, text: '' });
-  expect(await ask('GET', '/beforeCommit')).toEqual({ status: 200, text: '2*return("x")\n' });
+  expect(await sendHttp('GET', '/beforeCommit')).toEqual({ status: 200, text: '\n' });
+  expect(await sendHttp('PUT', '/beforeCommit', '2*return("x")')).toEqual({ status: 204, text: '' });
+  expect(await sendHttp('GET', '/beforeCommit')).toEqual({ status: 200, text: '2*return("x")\n' });
   for (let i = 0; i < 3; i++) failpoints.hit('beforeCommit');
-  expect(await ask('GET', '/beforeCommit/count')).toEqual({ status: 200, text: '2' });
-  expect(await ask('DELETE', '/beforeCommit')).toEqual({ status: 204, text: '' });
+  expect(await sendHttp('GET', '/beforeCommit/count')).toEqual({ status: 200, text: '2' });
+  expect(await sendHttp('DELETE', '/beforeCommit')).toEqual({ status: 204, text: '' });
   expect(failpoints.terms('beforeCommit')).toBeUndefined();
-  expect(await ask('GET', '/beforeCommit/count')).toEqual({ status: 200, text: '0' });
+  expect(await sendHttp('GET', '/beforeCommit/count')).toEqual({ status: 200, text: '0' });
 });
 
 test('the list has every name, in order, with its terms', async () => {
-  await ask('PUT', '/walBeforeSync', 'sleep(10)');
-  const { text } = await ask('GET', '/');
+  await sendHttp('PUT', '/walBeforeSync', 'sleep(10)');
+  const { text } = await sendHttp('GET', '/');
   const lines = text.split('\n').slice(0, -1);
   expect(lines).toHaveLength(FAILPOINTS.length);
   expect(lines).toEqual([...lines].sort());
@@ -41,23 +41,23 @@ test('the list has every name, in order, with its terms', async () => {
 });
 
 test('several at once', async () => {
-  expect((await ask('PUT', '/failpoints', 'beforeCommit=off;afterCommit=sleep(1)')).status).toBe(204);
+  expect((await sendHttp('PUT', '/failpoints', 'beforeCommit=off;afterCommit=sleep(1)')).status).toBe(204);
   expect(failpoints.terms('afterCommit')?.text).toBe('sleep(1)');
-  expect((await ask('PUT', '/failpoints', 'nowhere=off')).status).toBe(400);
+  expect((await sendHttp('PUT', '/failpoints', 'nowhere=off')).status).toBe(400);
 });
 
 test('invalid requests are rejected, and change nothing', async () => {
   for (const method of ['GET', 'PUT', 'DELETE']) {
     const body = method === 'PUT' ? 'off' : undefined;
-    expect((await ask(method, '/nowhere', body)).status).toBe(404);
-    expect((await ask(method, '/constructor', body)).status).toBe(404);
+    expect((await sendHttp(method, '/nowhere', body)).status).toBe(404);
+    expect((await sendHttp(method, '/constructor', body)).status).toBe(404);
   }
-  expect(await ask('PUT', '/beforeCommit', 'fly')).toEqual({
+  expect(await sendHttp('PUT', '/beforeCommit', 'fly')).toEqual({
     status: 400,
     text: "fail to set failpoint: failpoint: the terms 'fly' cannot be read up to 'fly'\n",
   });
-  expect((await ask('PUT', '/beforeCommit', 'x'.repeat(100_000))).status).toBe(413);
-  expect((await ask('POST', '/beforeCommit', 'off')).status).toBe(405);
+  expect((await sendHttp('PUT', '/beforeCommit', 'x'.repeat(100_000))).status).toBe(413);
+  expect((await sendHttp('POST', '/beforeCommit', 'off')).status).toBe(405);
   expect(failpoints.terms('beforeCommit')).toBeUndefined();
 });
 

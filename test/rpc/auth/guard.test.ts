@@ -148,7 +148,7 @@ const silentStream = (end: (status?: CallStatus) => void): DuplexStream => ({
 });
 
 /** 'served', or why not. */
-async function asked(name: string, token?: string): Promise<string> {
+async function outcomeOf(name: string, token?: string): Promise<string> {
   const method = present(methods.get(name), name);
   const request = REQUESTS[name]?.finish() ?? new Uint8Array(0);
   const context = call(token);
@@ -197,13 +197,13 @@ const tried = [...GUARD_TABLE].filter(([name]) => !ELSEWHERE.has(name));
 test.each(tried)('%s: %s', async (name, rule) => {
   if (rule === 'open') {
     // Some reject the empty request, but not because of the caller.
-    expect(['served', 'authFailed']).toContain(await asked(name));
+    expect(['served', 'authFailed']).toContain(await outcomeOf(name));
     return;
   }
-  expect(await asked(name)).toBe('userEmpty');
-  expect(await asked(name, 'forged.1')).toBe('invalidAuthToken');
+  expect(await outcomeOf(name)).toBe('userEmpty');
+  expect(await outcomeOf(name, 'forged.1')).toBe('invalidAuthToken');
   const isOpenToUsers = rule === 'user' || name.endsWith('/LeaseGrant');
-  expect(await asked(name, tokenOf('bob'))).toBe(isOpenToUsers ? 'served' : 'permissionDenied');
+  expect(await outcomeOf(name, tokenOf('bob'))).toBe(isOpenToUsers ? 'served' : 'permissionDenied');
 });
 
 test('a certificate without a user gives access to the member list and status only', async () => {
@@ -219,7 +219,7 @@ test('a certificate without a user gives access to the member list and status on
 
 test('root may call methods whose rule depends on the request', async () => {
   for (const name of ['KV/Range', 'KV/Put', 'KV/Txn', 'Lease/LeaseTimeToLive', 'Auth/UserGet', 'Auth/RoleAdd']) {
-    expect(await asked(`/etcdserverpb.${name}`, tokenOf('root'))).toBe('served');
+    expect(await outcomeOf(`/etcdserverpb.${name}`, tokenOf('root'))).toBe('served');
   }
 });
 

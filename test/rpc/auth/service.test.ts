@@ -17,7 +17,7 @@ async function service(options: TestAuthOptions = {}) {
   const auth = testAuth(member, options);
   onTestFinished(() => auth.passwords.close());
   const methods = new Map(authMethods({ member, clock: member.clock, ...auth }));
-  const ask = async (name: string, request: { finish(): Uint8Array }): Promise<void> => {
+  const callMethod = async (name: string, request: { finish(): Uint8Array }): Promise<void> => {
     const method = methods.get(`/etcdserverpb.Auth/${name}`);
     if (method?.kind !== 'unary') throw new Error(`${name} is no unary method`);
     const call = new FakeCall();
@@ -25,25 +25,27 @@ async function service(options: TestAuthOptions = {}) {
     await method.handler(request.finish(), call);
   };
   const signIn = (name: string, password: string): Promise<void> =>
-    ask('Authenticate', pb.AuthenticateRequest.encode({ name, password }));
-  return { ask, signIn, passwords: auth.passwords };
+    callMethod('Authenticate', pb.AuthenticateRequest.encode({ name, password }));
+  return { callMethod, signIn, passwords: auth.passwords };
 }
 
 test.each([
   ['UserAdd', 'eve', pb.AuthUserAddRequest],
   ['UserChangePassword', 'bob', pb.AuthUserChangePasswordRequest],
 ])('%s takes a hash in place of the password', async (method, name, request) => {
-  const { ask, signIn, passwords } = await service();
+  const { callMethod, signIn, passwords } = await service();
   const hash = await passwords.hash('secret');
   for (const hashedPassword of [hash, btoa('secret')]) {
-    await expect(ask(method, request.encode({ name, hashedPassword }))).rejects.toThrow('invalid auth management');
+    await expect(callMethod(method, request.encode({ name, hashedPassword }))).rejects.toThrow(
+      'invalid auth management',
+    );
   }
-  await ask(method, request.encode({ name, hashedPassword: btoa(`${hash}\n`) }));
+  await callMethod(method, request.encode({ name, hashedPassword: btoa(`${hash}\n`) }));
   await expect(signIn(name, '')).rejects.toThrow('authentication failed');
   await signIn(name, 'secret');
 
   const both = await service();
-  await both.ask(method, request.encode({ name, password: 'plain', hashedPassword: btoa(hash) }));
+  await both.callMethod(method, request.encode({ name, password: 'plain', hashedPassword: btoa(hash) }));
   await both.signIn(name, 'plain');
 });
 
@@ -51,8 +53,8 @@ test('a member without the private key says why it gives no token', async () => 
   const publicKey = Buffer.from(generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }));
   const clock = new SimulatedClock();
   const jwt = new JwtTokens({ clock, signMethod: 'EdDSA', publicKey, privateKey: undefined, ttlMs: 60_000 });
-  const { ask, signIn } = await service({ jwt });
-  await ask('UserAdd', pb.AuthUserAddRequest.encode({ name: 'eve', password: 'secret' }));
+  const { callMethod, signIn } = await service({ jwt });
+  await callMethod('UserAdd', pb.AuthUserAddRequest.encode({ name: 'eve', password: 'secret' }));
   expect(await signIn('eve', 'secret').catch(callStatusOf)).toEqual({
     code: 2,
     message: 'auth: token signing attempted with verify-only key',
@@ -63,7 +65,7 @@ test.each([
   ['UserAdd', pb.AuthUserAddRequest],
   ['RoleAdd', pb.AuthRoleAddRequest],
 ] as const)('%s refuses a name that no snapshot could hold', async (method, request) => {
-  const { ask } = await service();
-  await ask(method, request.encode({ name: 'é'.repeat(16_384) }));
-  await expect(ask(method, request.encode({ name: 'é'.repeat(16_385) }))).rejects.toThrow('at most 32768 bytes');
+  const { callMethod } = await service();
+  await callMethod(method, request.encode({ name: 'é'.repeat(16_384) }));
+  await expect(callMethod(method, request.encode({ name: 'é'.repeat(16_385) }))).rejects.toThrow('at most 32768 bytes');
 });

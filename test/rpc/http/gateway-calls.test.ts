@@ -112,20 +112,20 @@ test('the memory of incomplete requests is bounded for all clients together', as
   }
   await cut.promise;
   expect(held.bytes).toBeLessThanOrEqual(bytesMax);
-  const [answer] = (await once(post(port, '/v3/kv/put').end('{}'), 'response')) as [IncomingMessage];
-  expect(answer.statusCode).toBe(200);
+  const [encodedResponse] = (await once(post(port, '/v3/kv/put').end('{}'), 'response')) as [IncomingMessage];
+  expect(encodedResponse.statusCode).toBe(200);
 });
 
 test('a large response becomes JSON only as fast as its client reads', async () => {
   const pairs = Array.from({ length: 200_000 }, (_, i) => ({ key: Buffer.from(`key ${i}`), value: Buffer.alloc(40) }));
-  const answer = pb.RangeResponse.encode({ kvs: pairs }).finish();
+  const encodedResponse = pb.RangeResponse.encode({ kvs: pairs }).finish();
   const over = signal();
   const handler: UnaryHandler = (_, call) => {
     call.onEnded(over.resolve);
-    return answer;
+    return encodedResponse;
   };
   // Enough for the message and a part of its JSON, which is longer.
-  const held = new HeldBytes(1.2 * answer.length);
+  const held = new HeldBytes(1.2 * encodedResponse.length);
   const { port } = await serve('/etcdserverpb.KV/Range', { kind: 'unary', handler }, 1000, held);
   const [response] = (await once(post(port, '/v3/kv/range').end('{}'), 'response')) as [IncomingMessage];
   const { kvs } = JSON.parse(await text(response)) as { kvs: { key: string }[] };
@@ -145,8 +145,8 @@ test('a client can set a timeout and metadata', async () => {
   request.setHeader('Grpc-Timeout', '50m');
   request.setHeader('Grpc-Metadata-Token', 'a token');
   request.setHeader('Authorization', 'another');
-  const [answer] = (await once(request.end('{}'), 'response')) as [IncomingMessage];
-  expect([answer.statusCode, JSON.parse(await text(answer))]).toMatchObject([504, { code: 4 }]);
+  const [encodedResponse] = (await once(request.end('{}'), 'response')) as [IncomingMessage];
+  expect([encodedResponse.statusCode, JSON.parse(await text(encodedResponse))]).toMatchObject([504, { code: 4 }]);
   expect(Object.fromEntries(await received.promise)).toEqual({ token: 'a token', authorization: 'another' });
   await over.promise;
 });

@@ -277,12 +277,13 @@ export function describe(response: pb.WatchResponse): string {
 }
 
 function describeEvent({ type, kv, prev_kv }: mvccpb.Event.$Properties): string {
-  const previous = prev_kv ? ` (was ${pair(prev_kv)})` : '';
-  const what = type === mvccpb.Event.EventType.DELETE ? `del ${keyOf(kv?.key ?? new Uint8Array())}` : `put ${pair(kv)}`;
+  const previous = prev_kv ? ` (was ${describeKv(prev_kv)})` : '';
+  const what =
+    type === mvccpb.Event.EventType.DELETE ? `del ${keyOf(kv?.key ?? new Uint8Array())}` : `put ${describeKv(kv)}`;
   return what + previous;
 }
 
-function pair(kv: mvccpb.KeyValue.$Properties | null | undefined): string {
+function describeKv(kv: mvccpb.KeyValue.$Properties | null | undefined): string {
   const value = kv?.value ?? new Uint8Array();
   const shown = value.length > 9 ? `*${value.length}` : keyOf(value);
   return `${keyOf(kv?.key ?? new Uint8Array())}=${shown}@${String(kv?.mod_revision)}`;

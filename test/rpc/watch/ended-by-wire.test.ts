@@ -10,7 +10,7 @@ import { NativeServer } from '../../../src/wire/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { testAuth } from '../../support/test-auth.ts';
-import { answerOf } from '../../support/wire-client.ts';
+import { responseOf } from '../../support/wire-client.ts';
 import { METHOD, REQUEST_BYTES_MAX, WireFixture } from '../../support/wire-fixture.ts';
 import { FakeHistory } from '../../watch/fake-history.ts';
 
@@ -46,7 +46,7 @@ test.each([
     call.write(Buffer.from(pb.WatchRequest.encode({ create_request: { key: Buffer.from('a') } }).finish()));
     await created;
     expect(watchable.gauges).toMatchObject({ watchers: 1, watchStreams: 1 });
-    const response = answerOf(call);
+    const response = responseOf(call);
     call.write(Buffer.alloc(REQUEST_BYTES_MAX + 1));
     expect((await response).code).toBe(8);
     clock.advance(0);
