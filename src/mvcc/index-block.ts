@@ -5,6 +5,7 @@
 
 import { type Bytes, bytesOf, copyBytes, EMPTY_BYTES, type Key } from '../base/index.ts';
 import { commonLength, KEY_BYTES_SHORT, PageKey } from '../tree/index.ts';
+import { REVISION_FIELDS } from './key-index.ts';
 import { StoreCorruptError } from './restore.ts';
 
 export const BLOCK_KIND = { keys: 1, operations: 2, leased: 3, begin: 4, deleted: 5 };
@@ -63,20 +64,20 @@ export class KeysWriter extends BlockWriter {
   }
 
   /**
-   * Adds a key. `revisions` has `length` numbers: main, sub, createRevision and version of each revision, newest first.
+   * Adds a key. `revisions` has `length` numbers, as from KeyEntry.readRevisions: the newest revision is first.
    * Revisions later than `through` are left out.
    */
   key(key: PageKey, revisions: Float64Array, length: number): void {
     let newest = 0;
-    while (newest < length && (revisions[newest] as number) > this.#through) newest += 4;
+    while (newest < length && (revisions[newest] as number) > this.#through) newest += REVISION_FIELDS;
     if (newest === length) return;
     const shared = commonLength(this.#before, key);
     this.number(shared);
     this.text(key.bytes, shared, key.length);
     if (key.length === KEY_BYTES_SHORT) this.text(key.tail);
     this.#before.copy(key);
-    this.number((length - newest) / 4);
-    for (let at = length - 4; at >= newest; at -= 4) {
+    this.number((length - newest) / REVISION_FIELDS);
+    for (let at = length - REVISION_FIELDS; at >= newest; at -= REVISION_FIELDS) {
       const main = revisions[at] as number;
       const createRevision = revisions[at + 2] as number;
       const version = revisions[at + 3] as number;
@@ -85,6 +86,7 @@ export class KeysWriter extends BlockWriter {
       this.number(main);
       this.number(revisions[at + 1] as number);
       if (!isCreated) this.number(createRevision);
+      if (version > 0) this.number(revisions[at + 4] as number);
     }
   }
 }

@@ -15,3 +15,4 @@ export type { LeaseBook, MemoryUse, StoreCounters } from './state.ts';
 export { finish, KEYS_PER_STEP, type Steps } from './steps.ts';
 export * from './store.ts';
 export { mayWrite } from './txn.ts';
+export type { Usage, UsageQuery, UsageReport } from './usage.ts';

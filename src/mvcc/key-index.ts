@@ -1,5 +1,5 @@
 /**
- * Which revisions changed which key, in order, and nothing of what they wrote.
+ * Which revisions changed which key, in order, and of what they wrote only its size.
  *
  * The life of a key is a run of generations. A generation begins with the put that creates the key, continues with the
  * puts that change it, and ends with a tombstone, the revision that deleted it. A revision is written main.sub: the
@@ -36,12 +36,13 @@ import {
   revisionAt,
   setOlderAt,
   subAt,
+  valueBytesAt,
   versionAt,
   writeRevision,
 } from './revision-numbers.ts';
 
-/** The numbers that are read for each revision: main, sub, createRevision, version. */
-const NUMBERS = 4;
+/** The numbers that are read for each revision: main, sub, createRevision, version, bytes of the value. */
+export const REVISION_FIELDS = 5;
 /** The `subEnd` of a read that sees all operations of its revision. */
 export const ALL_OPERATIONS: number = Number.POSITIVE_INFINITY;
 /** Revisions of a long history that are passed between two pauses. */
@@ -103,27 +104,27 @@ export class KeyIndex {
    * Adds a put at main.sub, which must be later than all revisions of the key. Returns it with its version and create
    * revision.
    */
-  put(key: Key, main: number, sub: number): KeyRevision {
+  put(key: Key, main: number, sub: number, valueBytes = 0): KeyRevision {
     const isNew = this.#tree.add(key);
     const { words, at } = this.#tree;
     const version = versionAt(words, at) + 1;
     const createRevision = version === 1 ? main : createRevisionAt(words, at);
-    this.#write(isNew, main, sub, createRevision, version);
+    this.#write(isNew, main, sub, createRevision, version, valueBytes);
     return { main, sub, createRevision, version };
   }
 
   /** Adds a delete at main.sub if the key exists, and returns the put that it ends. */
   delete(key: Key, main: number, sub: number): KeyRevision | undefined {
     const replaced = this.get(key, main);
-    if (replaced !== undefined) this.#write(false, main, sub, 0, 0);
+    if (replaced !== undefined) this.#write(false, main, sub, 0, 0, 0);
     return replaced;
   }
 
   /**
    * Adds a revision as it was recorded; a version of 0 is a tombstone. `put` and `delete` work these numbers out.
    */
-  append(key: Key, main: number, sub: number, createRevision: number, version: number): void {
-    this.#write(this.#tree.add(key), main, sub, createRevision, version);
+  append(key: Key, main: number, sub: number, createRevision: number, version: number, valueBytes = 0): void {
+    this.#write(this.#tree.add(key), main, sub, createRevision, version, valueBytes);
   }
 
   /** Adds a tombstone, unless the key has a later revision. Returns whether it did. */
@@ -132,13 +133,13 @@ export class KeyIndex {
     const { words, at } = this.#tree;
     const newest = mainAt(words, at);
     if (!isNew && (newest > main || (newest === main && subAt(words, at) >= sub))) return false;
-    this.#write(isNew, main, sub, 0, 0);
+    this.#write(isNew, main, sub, 0, 0, 0);
     return true;
   }
 
   /** Like `append`, for a start, which adds all revisions in order. */
-  restore(key: Key | PageKey, main: number, sub: number, createRevision: number, version: number): void {
-    this.#write(this.#tree.add(key), main, sub, createRevision, version);
+  restore(key: Key | PageKey, main: number, sub: number, createRevision: number, version: number, valueBytes: number): void {
+    this.#write(this.#tree.add(key), main, sub, createRevision, version, valueBytes);
     if (version > 0) return;
     // A compaction removes the tombstones before its revision. So the first tombstone found is at that revision, if any
     // is.
@@ -184,7 +185,7 @@ export class KeyIndex {
   *history(key: Key, partMax: number): Generator<Float64Array, void, undefined> {
     const chains = this.#chains;
     if (!this.#tree.find(key)) return;
-    const newest = new Float64Array(NUMBERS);
+    const newest = new Float64Array(REVISION_FIELDS);
     readNumbers(this.#tree.words, this.#tree.at, newest, 0);
     // The chain leads from new to old. So it notes where each part begins, and walks each part again.
     const starts: number[] = [];
@@ -194,8 +195,8 @@ export class KeyIndex {
       if (++count % LINKS_PER_PAUSE === 0) yield new Float64Array(0);
     }
     for (let link = starts.pop(); link !== undefined; link = starts.pop()) {
-      const numbers = new Float64Array(NUMBERS * Math.min(partMax, count - starts.length * partMax));
-      for (let at = 0; at < numbers.length; at += NUMBERS, link = chains.after(link)) {
+      const numbers = new Float64Array(REVISION_FIELDS * Math.min(partMax, count - starts.length * partMax));
+      for (let at = 0; at < numbers.length; at += REVISION_FIELDS, link = chains.after(link)) {
         readNumbers(chains.wordsOf(link), chains.atOf(link), numbers, at);
       }
       yield numbers;
@@ -240,14 +241,14 @@ export class KeyIndex {
     this.#tree.check();
   }
 
-  #write(isNew: boolean, main: number, sub: number, createRevision: number, version: number): void {
+  #write(isNew: boolean, main: number, sub: number, createRevision: number, version: number, valueBytes: number): void {
     const { words, at } = this.#tree;
     const before = isNew ? 0 : traitsAt(words, at);
     if (!isNew) {
       if (!isPutAt(words, at) && mainAt(words, at) === this.#leavingAt) this.#leaving--;
       replace(this.#chains, words, at, main, sub);
     }
-    writeRevision(words, at, main, sub, createRevision, version);
+    writeRevision(words, at, main, sub, createRevision, version, valueBytes);
     this.#tree.changed(before, traitsAt(words, at), main);
   }
 }
@@ -270,18 +271,18 @@ export class KeyEntry {
   }
 
   /**
-   * Reads all revisions into `into`, newest first, tombstones included: main, sub, createRevision and version of each.
+   * Reads all revisions into `into`, newest first, tombstones included: REVISION_FIELDS for each.
    * Returns how many numbers that are; 0 if there is no space for all. KeyIndex.history reads such a key in parts.
    */
   readRevisions(into: Float64Array): number {
     const chains = this.#chains;
     const { words, at } = this.#at();
     readNumbers(words, at, into, 0);
-    let length = NUMBERS;
+    let length = REVISION_FIELDS;
     for (let link = olderAt(words, at); link !== 0; link = chains.after(link)) {
       if (length === into.length) return 0;
       readNumbers(chains.wordsOf(link), chains.atOf(link), into, length);
-      length += NUMBERS;
+      length += REVISION_FIELDS;
     }
     return length;
   }
@@ -299,7 +300,7 @@ export class KeyEntry {
     assert(isPutAt(words, at), () => `a tombstone at ${main}.${sub} for a key that is not there`);
     const before = traitsAt(words, at);
     replace(this.#chains, words, at, main, sub);
-    writeRevision(words, at, main, sub, 0, 0);
+    writeRevision(words, at, main, sub, 0, 0, 0);
     cursor.changed(before, traitsAt(words, at), main);
   }
 
@@ -343,7 +344,7 @@ function compact(
   const dropTombstone = (main: number, sub: number): void => drop(main, sub, cursor);
   if (isNewestLater) return dropped + chains.cut(nextWords, nextAt, revision, 1, dropTombstone);
   dropTombstone(mainAt(words, at), subAt(words, at));
-  writeRevision(words, at, 0, 0, 0, 0);
+  writeRevision(words, at, 0, 0, 0, 0, 0);
   return dropped + 1;
 }
 
@@ -352,6 +353,7 @@ function readNumbers(words: Uint32Array, at: number, into: Float64Array, to: num
   into[to + 1] = subAt(words, at);
   into[to + 2] = createRevisionAt(words, at);
   into[to + 3] = versionAt(words, at);
+  into[to + 4] = valueBytesAt(words, at);
 }
 
 function read(

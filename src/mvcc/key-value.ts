@@ -186,6 +186,7 @@ export class IndexedFields {
   createRevision = 0;
   modRevision = 0;
   version = 0;
+  valueBytes = 0;
   lease = 0n;
   #bytes: Bytes = EMPTY_BYTES;
   #at = 0;
@@ -197,6 +198,7 @@ export class IndexedFields {
     this.createRevision = 0;
     this.modRevision = 0;
     this.version = 0;
+    this.valueBytes = 0;
     this.lease = 0n;
     this.#bytes = bytes;
     this.#at = from;
@@ -225,6 +227,7 @@ export class IndexedFields {
         this.version = number;
         break;
       case VALUE:
+        this.valueBytes = number;
         this.#at += number;
         break;
       case LEASE:

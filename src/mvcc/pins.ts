@@ -5,6 +5,9 @@
 
 import { present } from '../base/index.ts';
 
+/** A pin at this revision holds up every compaction. */
+export const ALL_REVISIONS = -1;
+
 export class Pins {
   /** The number of reads at each revision. */
   readonly #counts = new Map<number, number>();

@@ -53,7 +53,7 @@ export class Restoration {
     if (modRevision !== (tombstone ? 0 : main) || version > 0 === tombstone) {
       throw new StoreCorruptError(`the record of revision ${main}.${sub} says that it is of revision ${modRevision}`);
     }
-    this.#state.index.restore(key, main, sub, createRevision, version);
+    this.#state.index.restore(key, main, sub, createRevision, version, fields.valueBytes);
     if (this.#hasLeased || lease !== 0n) this.attach(key.toKey(), lease);
   }
 

@@ -1,8 +1,9 @@
 /**
- * A revision of a key as seven numbers of 32 bits. The newest revision is stored with the key, the older ones in
+ * A revision of a key as eight numbers of 32 bits. The newest revision is stored with the key, the older ones in
  * chains.
  *
  *     main, low | main, high (21 bits) and version, high (11) | version, low | create, low | create, high | sub | older
+ *     | bytes of the value
  *
  * `older` is the link to the revision before it (revision-chains.ts), 0 if there is none. A version of 0 is a
  * tombstone.
@@ -20,7 +21,7 @@ export interface KeyRevision {
   readonly version: number;
 }
 
-export const REVISION_NUMBERS = 7;
+export const REVISION_NUMBERS = 8;
 const MAIN = 0;
 const HIGH = 1;
 const VERSION = 2;
@@ -28,6 +29,7 @@ const CREATE = 3;
 const CREATE_HIGH = 4;
 const SUB = 5;
 const OLDER = 6;
+const VALUE_BYTES = 7;
 
 const WORD = 0x1_0000_0000;
 const MAIN_HIGH_BITS = 21;
@@ -55,6 +57,10 @@ export function createRevisionAt(words: Uint32Array, at: number): number {
   return (words[at + CREATE] as number) + (words[at + CREATE_HIGH] as number) * WORD;
 }
 
+export function valueBytesAt(words: Uint32Array, at: number): number {
+  return words[at + VALUE_BYTES] as number;
+}
+
 export function olderAt(words: Uint32Array, at: number): number {
   return words[at + OLDER] as number;
 }
@@ -78,6 +84,7 @@ export function writeRevision(
   sub: number,
   createRevision: number,
   version: number,
+  valueBytes: number,
 ): void {
   assert(version <= VERSION_MAX, 'a key with more versions than can be counted');
   words[at + MAIN] = main;
@@ -86,4 +93,5 @@ export function writeRevision(
   words[at + CREATE] = createRevision;
   words[at + CREATE_HIGH] = Math.floor(createRevision / WORD);
   words[at + SUB] = sub;
+  words[at + VALUE_BYTES] = valueBytes;
 }

@@ -2,7 +2,7 @@
  * The index as bytes. A start reads it back much faster than it reads all records.
  *
  *     begin        up to revision 12, whose last operation is 1; the last finished compaction was at 5
- *     keys         shares 4 bytes, "17", 2 revisions: 9.0 version 1, 12.1 version 2 created 9
+ *     keys         shares 4 bytes, "17", 2 revisions: 9.0 version 1 of 80 bytes, 12.1 version 2 created 9 of 64
  *     operations   revision 12 had 2
  *     leased       "key-17" is attached to lease 7
  *     deleted      "key-18" at 14.0, and compacted since
@@ -20,6 +20,8 @@ import { type Bytes, bytesOf, KEY_INFINITY, type Key, keyOf } from '../base/inde
 import { PageKey } from '../tree/index.ts';
 import type { StoreMark } from './backend.ts';
 import { BLOCK_KIND, BlockReader, BlockWriter, KeysWriter } from './index-block.ts';
+import { REVISION_FIELDS } from './key-index.ts';
+import { ALL_REVISIONS } from './pins.ts';
 import { type Restoration, StoreCorruptError } from './restore.ts';
 import type { StoreState } from './state.ts';
 
@@ -28,8 +30,6 @@ const BLOCK_BYTES = 8 * 1024;
 const BLOCK_REVISIONS_MAX = 2048;
 /** Revisions of a key in one item. A key with more has several items. */
 const REVISIONS_MAX = 512;
-/** A pin at this revision holds up every compaction. */
-const ALL_REVISIONS = -1;
 
 /** Blocks of about `blockBytes` each. The store may be written between two of them. An empty block is a pause. */
 export function* savedBlocks(state: StoreState, blockBytes: number = BLOCK_BYTES): Generator<Bytes, void, undefined> {
@@ -45,7 +45,7 @@ export function* savedBlocks(state: StoreState, blockBytes: number = BLOCK_BYTES
 }
 
 function* savedKeys(state: StoreState, through: number, blockBytes: number): Generator<Bytes, void, undefined> {
-  const revisions = new Float64Array(4 * REVISIONS_MAX);
+  const revisions = new Float64Array(REVISION_FIELDS * REVISIONS_MAX);
   const key = new PageKey();
   let from: Key | undefined = '';
   while (from !== undefined) {
@@ -64,7 +64,7 @@ function* savedKeys(state: StoreState, through: number, blockBytes: number): Gen
         next = `${long}\0`;
         return false;
       }
-      looked += length / 4;
+      looked += length / REVISION_FIELDS;
       entry.readKey(key);
       block.key(key, revisions, length);
       return true;
@@ -217,7 +217,7 @@ export class SavedIndexReader {
         const main = block.number();
         const sub = block.number();
         const createRevision = kind % 2 === 1 ? block.number() : version > 0 ? main : 0;
-        this.#state.index.restore(key, main, sub, createRevision, version);
+        this.#state.index.restore(key, main, sub, createRevision, version, version > 0 ? block.number() : 0);
         found(main, sub);
       }
     }

@@ -13,6 +13,7 @@
  *     txn.ts        chooses branches and runs them     compare.ts    evaluates comparisons
  *     history.ts    makes the events of a revision     hash.ts       hashes everything at a revision
  *     compaction.ts removes old revisions              restore.ts    builds the index from the records
+ *     usage.ts      counts what fills it, by prefix
  */
 
 import { assert, type Bytes, EMPTY_BYTES, type Key, RequestError } from '../base/index.ts';
@@ -49,6 +50,7 @@ import {
   readPlan,
   type TxnPlan,
 } from './txn.ts';
+import { type UsageQuery, type UsageReport, usageSteps } from './usage.ts';
 import { WriteTxn } from './write-txn.ts';
 
 export interface AppliedOperation {
@@ -189,6 +191,11 @@ export class Store implements History {
    */
   hashKv(revision: number): HashReading {
     return new HashReading(this.#state, revision);
+  }
+
+  /** Counts keys, revisions and bytes by prefix, without reading a record. The store may be written meanwhile. */
+  usageSteps(query: UsageQuery): Steps<UsageReport> {
+    return usageSteps(this.#state, query);
   }
 
   // ---- Writing ----

@@ -40,7 +40,7 @@ function takeChange(state: StoreState, main: number, sub: number, change: KeyVal
   const { key, version, lease, value } = change;
   const isPut = version > 0;
   const createRevision = isPut ? change.createRevision : 0;
-  index.append(key, main, sub, createRevision, version);
+  index.append(key, main, sub, createRevision, version, isPut ? value.length : 0);
   if (!isPut) {
     counters.deletes++;
     leases.detach(key);

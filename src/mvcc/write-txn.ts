@@ -63,7 +63,7 @@ export class WriteTxn {
       if (ignoreValue) value = kept.value;
       if (ignoreLease) lease = kept.lease;
     }
-    const { createRevision, version } = index.put(key, main, sub);
+    const { createRevision, version } = index.put(key, main, sub, value.length);
     const kv = encodeKeyValue({ key, createRevision, modRevision: main, version, value, lease });
     backend.putRecord(main, sub, false, kv);
     leases.attach(key, lease);

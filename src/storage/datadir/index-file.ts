@@ -3,7 +3,7 @@
  * in the directory of a store that came with a snapshot. It saves time only: a start without it builds the index from
  * the records.
  *
- *     length, CRC | "watchraft index 2\n"      length, CRC | block      length, CRC | block      ...
+ *     length, CRC | "watchraft index 3\n"      length, CRC | block      length, CRC | block      ...
  *
  * Each CRC continues the one before, so a missing or misplaced block is noticed. The store keeps the CRC of the last
  * block. It says where the index ends, and that it belongs to this store. Blocks can be added. A crash may leave
@@ -15,7 +15,7 @@ import { quickCrc32c } from '../../codec/index.ts';
 import type { Disk, DiskFile } from '../disk/disk.ts';
 
 const NAME = 'INDEX';
-const TITLE = bytesOf('watchraft index 2\n');
+const TITLE = bytesOf('watchraft index 3\n');
 const HEAD_BYTES = 8;
 /** Bytes that are written or read at once. */
 const CHUNK_BYTES = 1024 * 1024;
