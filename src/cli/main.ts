@@ -35,6 +35,9 @@ const IO: ProgramIo = {
   out: (text) => void writeSync(STDOUT, text),
   err: (text) => void writeSync(STDERR, text),
   isTerminal: isatty(STDERR),
+  screen: isatty(STDOUT)
+    ? () => ({ columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 })
+    : undefined,
 };
 
 async function main(): Promise<number> {
@@ -53,6 +56,8 @@ async function main(): Promise<number> {
   if (process.argv[2] === 'replica') return await replica(process.argv.slice(3), program);
   if (process.argv[2] === 'archive') return await archive(process.argv.slice(3), program);
   if (process.argv[2] === 'revert') return await revert(process.argv.slice(3));
+  if (process.argv[2] === 'usage') return await usage(process.argv.slice(3));
+  if (process.argv[2] === 'top') return await top(process.argv.slice(3));
   return await member(process.argv.slice(2), program);
 }
 
@@ -79,6 +84,16 @@ async function archive(argv: readonly string[], program: Runtime): Promise<numbe
 async function revert(argv: readonly string[]): Promise<number> {
   const { revertCommand } = await import('./archive/revert-command.ts');
   return await revertCommand(argv, IO);
+}
+
+async function usage(argv: readonly string[]): Promise<number> {
+  const { usageCommand } = await import('./usage/usage-command.ts');
+  return await usageCommand(argv, IO);
+}
+
+async function top(argv: readonly string[]): Promise<number> {
+  const { topCommand } = await import('./usage/top-command.ts');
+  return await topCommand(argv, IO);
 }
 
 process.exitCode = await main();

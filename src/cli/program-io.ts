@@ -9,4 +9,11 @@ export interface ProgramIo {
   readonly err: (text: string) => void;
   /** Whether `err` writes to a terminal. */
   readonly isTerminal?: boolean;
+  /** The current size of the terminal that `out` writes to. Undefined if it is none. */
+  readonly screen?: (() => Screen) | undefined;
+}
+
+export interface Screen {
+  readonly columns: number;
+  readonly rows: number;
 }

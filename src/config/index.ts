@@ -27,3 +27,4 @@ export {
   type ServerConfig,
 } from './server-config.ts';
 export { type PortTlsConfig } from './tls-config.ts';
+export { TOP_USAGE, topConfig, USAGE_COMMAND_USAGE, usageConfig } from './usage-config.ts';

@@ -1,6 +1,7 @@
-/** The flags for the log. */
+/** The flags for the log and the audit log. */
 
-import { LOG_LEVELS, type LogLevel } from '../base/index.ts';
+import { resolve } from 'node:path';
+import { type Key, keyOf, LOG_LEVELS, type LogLevel } from '../base/index.ts';
 import type { LogRotation } from '../ops/index.ts';
 import { ConfigError } from './flags/note.ts';
 import type { Settings } from './flags/settings.ts';
@@ -10,6 +11,13 @@ export interface LogConfig {
   readonly format: 'json' | 'console';
   readonly outputs: readonly string[];
   readonly rotation: LogRotation | undefined;
+}
+
+export interface AuditConfig {
+  readonly path: string;
+  readonly rotation: LogRotation;
+  readonly includesReads: boolean;
+  readonly excludedPrefixes: readonly Key[];
 }
 
 const STANDARD: ReadonlySet<string> = new Set(['default', 'stderr', 'stdout']);
@@ -33,6 +41,21 @@ export function logConfig(settings: Settings): LogConfig {
   return { level, format, outputs: all, rotation: rotation(settings, all) };
 }
 
+/** Undefined without --audit-log. Throws ConfigError. */
+export function auditConfig(settings: Settings): AuditConfig | undefined {
+  const path = settings.text('audit-log');
+  const includesReads = settings.boolean('audit-log-reads');
+  const excludedPrefixes = settings.names('audit-log-exclude-prefixes').map((prefix) => keyOf(Buffer.from(prefix)));
+  if (path === '') {
+    if (!includesReads && excludedPrefixes.length === 0) return undefined;
+    throw new ConfigError(`--audit-log-${includesReads ? 'reads' : 'exclude-prefixes'} needs a file in --audit-log`);
+  }
+  if (settings.names('log-outputs').some((output) => !STANDARD.has(output) && resolve(output) === resolve(path))) {
+    throw new ConfigError(`--audit-log needs a file of its own: ${path} is among --log-outputs`);
+  }
+  return { path, rotation: rotationIn(settings, 'audit-log-rotation-config-json'), includesReads, excludedPrefixes };
+}
+
 /** As etcd does, in any case. */
 function levelOf(text: string): LogLevel {
   const name = text.toLowerCase().replace(/^warning$/, 'warn');
@@ -46,11 +69,15 @@ function rotation(settings: Settings, outputs: readonly string[]): LogRotation |
   if (outputs.every((output) => STANDARD.has(output))) {
     throw new ConfigError('--enable-log-rotation needs a file among --log-outputs');
   }
-  const given = optionsOf(settings.text('log-rotation-config-json'));
+  return rotationIn(settings, 'log-rotation-config-json');
+}
+
+function rotationIn(settings: Settings, flag: string): LogRotation {
+  const given = optionsOf(flag, settings.text(flag));
   const count = (name: string): number => {
     const value = given[name] ?? 0;
     if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value;
-    throw new ConfigError(`--log-rotation-config-json: ${name} is a whole number, not ${JSON.stringify(value)}`);
+    throw new ConfigError(`--${flag}: ${name} is a whole number, not ${JSON.stringify(value)}`);
   };
   return {
     bytesMax: (count('maxsize') || MEGABYTES_DEFAULT) * MEGABYTE,
@@ -61,14 +88,14 @@ function rotation(settings: Settings, outputs: readonly string[]): LogRotation |
   };
 }
 
-function optionsOf(text: string): Readonly<Record<string, unknown>> {
+function optionsOf(flag: string, text: string): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(text);
     if (typeof value === 'object' && value !== null) {
       return Object.fromEntries(Object.entries(value).map(([name, option]) => [name.toLowerCase(), option]));
     }
   } catch (error) {
-    throw new ConfigError(`--log-rotation-config-json is no JSON: ${text}`, { cause: error });
+    throw new ConfigError(`--${flag} is no JSON: ${text}`, { cause: error });
   }
-  throw new ConfigError(`--log-rotation-config-json is no object: ${text}`);
+  throw new ConfigError(`--${flag} is no object: ${text}`);
 }

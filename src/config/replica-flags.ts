@@ -42,7 +42,7 @@ Of the flags of a member these apply as well (see watchraft --help):
   --listen-client-urls, --listen-metrics-urls, --data-dir, --cert-file,
   --key-file, --trusted-ca-file, --client-cert-auth, --log-level, --log-format,
   --log-outputs, --max-request-bytes, --max-concurrent-streams, --console,
-  --quota-response-bytes, --backend-cache-bytes;
+  --quota-response-bytes, --backend-cache-bytes, --audit-log and its flags;
   --name and --advertise-client-urls are shown in the consoles of the cluster
 
 Each flag can be given as a variable: WATCHRAFT_UPSTREAM_USER for

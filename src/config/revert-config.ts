@@ -1,12 +1,13 @@
-/** The flags of `watchraft revert`. Those for the connection are etcdctl's, and so are their variables. */
+/** The flags of `watchraft revert`. */
 
 import type { Bytes } from '../base/index.ts';
 import type { TransportOptions } from '../client/index.ts';
 import { countOf, readCommandFlags } from './command-flags.ts';
+import { CONNECTION_FLAGS, CONNECTION_USAGE, connectionOf } from './connection-config.ts';
 import { ConfigError } from './flags/note.ts';
 import type { ReplicaSources } from './replica-config.ts';
 
-export const REVERT_USAGE = `Usage:
+export const REVERT_USAGE: string = `Usage:
 
   watchraft revert --prefix <prefix> --to-revision <n> [--from <archive>] [--apply]
   watchraft revert --prefix <prefix> --to-time <time> --from <archive> [--apply]
@@ -26,12 +27,9 @@ export const REVERT_USAGE = `Usage:
   --max-txn-ops '128'
     The cluster's limit on the operations in one transaction.
 
-As for etcdctl, also as variables such as ETCDCTL_ENDPOINTS:
-  --endpoints '127.0.0.1:2379', --user, --password, --cacert, --cert, --key
-`;
+${CONNECTION_USAGE}`;
 
 const OWN_FLAGS = ['prefix', 'to-revision', 'to-time', 'history', 'from', 'identity', 'max-txn-ops'] as const;
-const CONNECTION_FLAGS = ['endpoints', 'user', 'password', 'cacert', 'cert', 'key'] as const;
 
 export interface RevertConfig {
   readonly connection: TransportOptions;
@@ -46,7 +44,7 @@ export interface RevertConfig {
 }
 
 /** `argv` begins after the word `revert`. Throws ConfigError, or the error of a file that cannot be read. */
-export function revertConfig(argv: readonly string[], { environment, readFile }: ReplicaSources): RevertConfig {
+export function revertConfig(argv: readonly string[], sources: ReplicaSources): RevertConfig {
   const flags = readCommandFlags(argv, [...OWN_FLAGS, ...CONNECTION_FLAGS], ['apply']);
   if (flags.positionals.length > 0) {
     throw new ConfigError(
@@ -61,15 +59,8 @@ export function revertConfig(argv: readonly string[], { environment, readFile }:
   if (from === undefined && (time ?? flags.text('history')) !== undefined) {
     throw new ConfigError('--to-time and --history need an archive in --from: a cluster does not record times');
   }
-  const setting = (name: (typeof CONNECTION_FLAGS)[number]): string | undefined =>
-    flags.all(name).at(-1) ?? (environment[`ETCDCTL_${name.toUpperCase()}`] || undefined);
-  const [ca, cert, key] = (['cacert', 'cert', 'key'] as const).map(setting).map((path) => path && readFile(path));
   return {
-    connection: {
-      endpoints: [setting('endpoints') ?? '127.0.0.1:2379'],
-      credentials: credentialsOf(setting('user'), setting('password')),
-      tls: (ca ?? cert ?? key) === undefined ? undefined : { ca, cert, key },
-    },
+    connection: connectionOf(flags, sources),
     prefix: Buffer.from(prefix),
     revision,
     time,
@@ -79,12 +70,4 @@ export function revertConfig(argv: readonly string[], { environment, readFile }:
     operationsMax: countOf('max-txn-ops', flags.text('max-txn-ops') ?? '128'),
     applies: flags.isOn('apply'),
   };
-}
-
-function credentialsOf(user: string | undefined, password: string | undefined): TransportOptions['credentials'] {
-  if (user === undefined) return undefined;
-  if (password !== undefined) return { name: user, password };
-  const colon = user.indexOf(':');
-  if (colon < 0) throw new ConfigError('--user needs a password, after a colon or in --password');
-  return { name: user.slice(0, colon), password: user.slice(colon + 1) };
 }

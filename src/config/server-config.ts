@@ -9,7 +9,7 @@ import { durationOf } from './flags/amount.ts';
 import { ConfigError, type Note } from './flags/note.ts';
 import type { Settings } from './flags/settings.ts';
 import { type MemberUrl, parseUrl, partsOf, ValueError } from './flags/url.ts';
-import { type LogConfig, logConfig } from './log-config.ts';
+import { type AuditConfig, auditConfig, type LogConfig, logConfig } from './log-config.ts';
 import { repairConfig } from './repair-config.ts';
 import { checkTls, type TlsConfig, tlsConfig, tlsNotes } from './tls-config.ts';
 
@@ -77,6 +77,8 @@ export interface ServerConfig {
   readonly usesCertificates: boolean;
   readonly console: ConsoleMode;
   readonly log: LogConfig;
+  /** Undefined without --audit-log. */
+  readonly audit: AuditConfig | undefined;
 }
 
 export interface InitialMember {
@@ -162,6 +164,7 @@ export function configOf(settings: Settings): { config: ServerConfig; notes: Not
     usesCertificates: settings.boolean('client-cert-auth'),
     console: consoleMode(settings),
     log: logConfig(settings),
+    audit: auditConfig(settings),
   };
   return { config, notes: notesOn(settings, config) };
 }

@@ -166,6 +166,14 @@ export interface ServerFlags {
   readonly logRotationConfigJson?: string | undefined;
   /** Log requests that take longer. Default: 300ms. */
   readonly warningUnaryRequestDuration?: number | string | undefined;
+  /** File that gets a JSON line for each change and each denied request. */
+  readonly auditLog?: string | undefined;
+  /** Write reads and watches to the audit log, too. Default: false. */
+  readonly auditLogReads?: boolean | undefined;
+  /** Leave out requests whose keys all have one of these prefixes. */
+  readonly auditLogExcludePrefixes?: string | readonly string[] | undefined;
+  /** As --log-rotation-config-json. Default: {"maxbackups":10}. */
+  readonly auditLogRotationConfigJson?: string | undefined;
   /** How often the leader compares the stores of all members; 0: never. Default: 0s. */
   readonly corruptCheckTime?: number | string | undefined;
   /** Revisions removed in one step of a compaction. Default: 1000. */

@@ -138,7 +138,14 @@ export class KeyIndex {
   }
 
   /** Like `append`, for a start, which adds all revisions in order. */
-  restore(key: Key | PageKey, main: number, sub: number, createRevision: number, version: number, valueBytes: number): void {
+  restore(
+    key: Key | PageKey,
+    main: number,
+    sub: number,
+    createRevision: number,
+    version: number,
+    valueBytes: number,
+  ): void {
     this.#write(this.#tree.add(key), main, sub, createRevision, version, valueBytes);
     if (version > 0) return;
     // A compaction removes the tombstones before its revision. So the first tombstone found is at that revision, if any

@@ -10,7 +10,7 @@
 import type { AuthStore } from '../auth/index.ts';
 import { type Bytes, RequestError, SeededPrng } from '../base/index.ts';
 import type { MachineRequest } from '../machine/index.ts';
-import type { RangeOperation, RangeResult, Store } from '../mvcc/index.ts';
+import type { RangeOperation, RangeResult, RevisionEvents, Store } from '../mvcc/index.ts';
 import { RateLimitedLog } from '../ops/index.ts';
 import {
   EntriesLostError,
@@ -27,6 +27,7 @@ import type { WatchableStore } from '../watch/index.ts';
 import { Applier } from './apply/applier.ts';
 import { SnapshotInstall } from './apply/snapshot-install.ts';
 import { AuthTracker } from './auth/auth-tracker.ts';
+import { type EndedLease, endedLease } from './lease/ended-lease.ts';
 import { LeaseCalls } from './lease/lease-calls.ts';
 import { LeaseKeeper } from './lease/lease-keeper.ts';
 import { Checkpointer } from './log/checkpointer.ts';
@@ -83,6 +84,8 @@ export class Node implements Member, LogOwner {
   readonly #reader: Reader;
   readonly leases: LeaseCalls;
   readonly leaseKeeper: LeaseKeeper;
+  /** Called when the end of a lease has been applied. For the audit log. */
+  onLeaseEnded: ((lease: EndedLease) => void) | undefined;
   readonly #autoCompaction: AutoCompaction | undefined;
   readonly #slowApplies: RateLimitedLog;
   readonly authTracker: AuthTracker;
@@ -415,11 +418,12 @@ export class Node implements Member, LogOwner {
     return this.#parts.state.machine.membership.list();
   }
 
-  #observe(request: MachineRequest, seconds: number, ok: boolean): void {
+  #observe(request: MachineRequest, seconds: number, ok: boolean, events: RevisionEvents): void {
     const { observer, settings } = this.#parts;
     if (MEMBERSHIP_KINDS.has(request.kind)) this.#membershipChanged();
     if (request.kind === 'alarm') this.#eventLog.logChanges(this.#parts.state.machine);
     this.leaseKeeper.applied(request, ok);
+    if (ok && request.kind === 'leaseRevoke') this.onLeaseEnded?.(endedLease(request, events, this.store));
     if (ok) this.authTracker.applied(request, this.#applier.index);
     observer.applied(request, seconds, ok);
     this.#checkpointer.applied(this.#applier.index);
@@ -486,7 +490,7 @@ export class Node implements Member, LogOwner {
       backpressure: watchable.backpressure,
       proposals: this.#proposer,
       compact: (job) => this.#compactor.run(job),
-      observe: (request, seconds, ok) => this.#observe(request, seconds, ok),
+      observe: (request, seconds, ok, events) => this.#observe(request, seconds, ok, events),
       advanced: (index) => {
         this.log.applied(index, this.#applier.term);
         this.leaseKeeper.advanced(this.#applier.term);

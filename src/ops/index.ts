@@ -1,6 +1,7 @@
 /** What an operator sees: log, metrics, failpoints. Start at logger.ts and metrics.ts. */
 
 export type { Logger } from '../base/index.ts';
+export { AuditFile } from './audit-file.ts';
 export * from './failpoints/gofail.ts';
 export type { LogRotation } from './log-file.ts';
 export * from './logger.ts';

@@ -8,6 +8,7 @@ import { type Clock, EMPTY_BYTES, type KeyRange, RequestError, Status } from '..
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import { reportOf } from '../node/index.ts';
 import {
+  type Accounting,
   distinct,
   type FoundKey,
   firstKeysIn,
@@ -18,6 +19,7 @@ import {
   prefixOf,
   rangeOfPrefix,
   requestedChildren,
+  UsageWalks,
   uint64Of,
   watchersOf,
 } from '../rpc/index.ts';
@@ -33,6 +35,7 @@ export interface ReplicaConsoleOptions {
   readonly replica: Replica;
   readonly upstream: Upstream;
   readonly clock: Clock;
+  readonly accounting: Accounting;
   /** --console=read-only */
   readonly isReadOnly: boolean;
 }
@@ -45,8 +48,9 @@ const ALARM = /memberID:(\d+) alarm:(NOSPACE|CORRUPT)/g;
 type Json = Readonly<Record<string, unknown>>;
 
 export function replicaConsoleCalls(options: ReplicaConsoleOptions): ReadonlyMap<string, JsonHandler> {
-  const { clock, replica } = options;
+  const { accounting, clock, replica } = options;
   const { authorizer } = replica;
+  const walks = new UsageWalks(clock, () => replica.state.store);
   return new Map<string, JsonHandler>([
     ['cluster', (_fields, call) => clusterAsSeen(options, call)],
     ['leases', (fields, call) => leasesAsSeen(options, fields, call)],
@@ -55,6 +59,24 @@ export function replicaConsoleCalls(options: ReplicaConsoleOptions): ReadonlyMap
       async (fields, call) => {
         await authorizer.checkAdmin(call);
         return watchersOf(replica.watchable, fields, undefined);
+      },
+    ],
+    [
+      'clients',
+      async (_fields, call) => {
+        await authorizer.checkAdmin(call);
+        return accounting.report();
+      },
+    ],
+    [
+      'usage',
+      async (fields, call) => {
+        const range = rangeOfPrefix(prefixOf(fields));
+        await authorizer.checkRead([range], call);
+        const report = await walks.walk(fields);
+        if (replica.keys.holds(range)) return report;
+        // Only prefixes within the range, because the caller may read those.
+        return { ...report, copied: replica.keys.prefixes.filter((prefix) => prefix.startsWith(prefixOf(fields))) };
       },
     ],
     [

@@ -1,9 +1,13 @@
 /**
  * etcd's services. Start at services.ts; each service is named after its own. `watch` has the streams of watchers,
  * `auth` the guard before every call, `http` the JSON gateway, the probes and the console's questions, `recipes` locks
- * and elections.
+ * and elections, `activity` the audit log and the accounting by client.
  */
 
+export type { ClientReport } from './activity/account.ts';
+export { Accounting, type ClientsReport, type ExpensiveRequest } from './activity/accounting.ts';
+export { Audit } from './activity/audit.ts';
+export { TokenUsers } from './activity/token-users.ts';
 export { Callers } from './auth/callers.ts';
 export { GUARD_TABLE } from './auth/guard-table.ts';
 export { JwtTokens } from './auth/jwt-tokens.ts';
@@ -17,6 +21,7 @@ export { prefixOf, requestedChildren } from './http/console/key-request.ts';
 export { LEASE_KEYS_MAX, type LeasePage, leasePageOf } from './http/console/leases.ts';
 export * from './http/console/member-calls.ts';
 export { consoleSite } from './http/console/site.ts';
+export { USAGE_DEPTH_MAX, USAGE_LIMIT_MAX, UsageWalks } from './http/console/usage.ts';
 export { firstKeyOf } from './http/first-key.ts';
 export { gatewayExchanges } from './http/gateway/gateway.ts';
 export { gatewayMissing } from './http/gateway/missing.ts';

@@ -21,7 +21,7 @@ import {
   runWithRejoin,
   type Start,
 } from '../node/index.ts';
-import { notifyReady, openGofail } from '../ops/index.ts';
+import { type AuditFile, notifyReady, openGofail } from '../ops/index.ts';
 import { candidateMethods, fetchMembers } from '../peer/index.ts';
 import { type DataDirectoryOptions, LevelDatabases, NodeDisk, openDataDirectory } from '../storage/index.ts';
 import { DataVolume } from './bootstrap/data-volume.ts';
@@ -39,6 +39,7 @@ import { startRebuilding } from './bootstrap/store-from-peers.ts';
 import { memoryLimitsOf } from './memory-limits.ts';
 import { type MemberMetrics, memberMetrics, metricsOf } from './metrics/member-metrics.ts';
 import { type Monitoring, serveMonitoring } from './metrics/monitoring.ts';
+import { auditMetrics, openAuditFile } from './ports/client-activity.ts';
 import { jwtTokens } from './ports/client-auth.ts';
 import { type ClientServicesOptions, serveClients } from './ports/client-services.ts';
 import { memberTls } from './ports/member-tls.ts';
@@ -93,12 +94,14 @@ export async function startServer(
 export async function runServer(given: ServerConfig, host: Host): Promise<void> {
   const { logger, env, ending } = host;
   const { failpoints, ...gofail } = await openGofail(env, logger);
+  let auditFile: AuditFile | undefined;
   try {
     const clock = new RealClock();
     const config = await ending.unless(completed(given, clock, logger));
     if (config === undefined) return;
     const tls = await memberTls({ config, clock, logger });
-    const parts = { config, clock, logger, tls, jwt: await jwtTokens(config, clock), failpoints };
+    auditFile = await openAuditFile(config, clock, logger);
+    const parts = { config, clock, logger, tls, jwt: await jwtTokens(config, clock), failpoints, auditFile };
     // A member that knows no others has nobody to rejoin.
     if (config.repair.rejoin && !config.forceNewCluster && urlsOfOthers(config).length > 0) {
       await runRejoining(parts, host);
@@ -108,6 +111,7 @@ export async function runServer(given: ServerConfig, host: Host): Promise<void> 
   } finally {
     ending.close();
     gofail.close();
+    await auditFile?.close();
   }
   logger.info('the member has stopped');
 }
@@ -163,7 +167,8 @@ async function runMember(finding: Promise<NewCluster>, server: ServerParts, host
     if (cluster === undefined) return;
     const { identity } = cluster;
     const { metricsExtensive: extensive, requestWarningMs: warningMs } = config;
-    metrics = memberMetrics({ clock, logger, identity, extensive, warningMs, fileEnds: tls.ends });
+    const more = auditMetrics(server.auditFile);
+    metrics = memberMetrics({ clock, logger, identity, extensive, warningMs, fileEnds: tls.ends, more });
     const parts = { ...server, metrics };
     booting = bootMember({ ...parts, cluster, ending });
     booted = await ending.unless(booting);

@@ -4,6 +4,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import type { Clock, Logger } from '../base/index.ts';
 import { RealClock } from '../clock/index.ts';
 import type { ReplicaConfig } from '../config/index.ts';
+import type { AuditFile } from '../ops/index.ts';
 import { LogThrottle } from '../peer/index.ts';
 import {
   CopiedKeys,
@@ -13,13 +14,14 @@ import {
   replicaMethods,
   type Upstream,
 } from '../replica/index.ts';
-import { callsAsMethods, ServingState } from '../rpc/index.ts';
+import { callsAsMethods, ServingState, TokenUsers } from '../rpc/index.ts';
 import { LevelDatabases, NodeDisk } from '../storage/index.ts';
 import { memoryLimitsOf } from './memory-limits.ts';
 import { type MemberMetrics, memberMetrics } from './metrics/member-metrics.ts';
 import { serveMonitoring } from './metrics/monitoring.ts';
 import { metricsSource, replicaMetrics } from './metrics/replica-metrics.ts';
 import { openUpstream } from './open-upstream.ts';
+import { auditMetrics, clientActivity, openAuditFile } from './ports/client-activity.ts';
 import { openClientPort } from './ports/client-port.ts';
 import { siteOf } from './ports/console-site.ts';
 import { type MemberTls, memberTls } from './ports/member-tls.ts';
@@ -47,6 +49,7 @@ async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boole
   const { server } = config;
   const clock = new RealClock();
   const logThrottle = new LogThrottle(clock);
+  const auditFile = await openAuditFile(server, clock, logger);
   const ending = new ShutdownReason(logger);
   const fatal = (error: Error): void => ending.fail(error);
   const memberId = randomBytes(8).readBigUInt64BE();
@@ -58,7 +61,7 @@ async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boole
     identity: { memberId },
     extensive: server.metricsExtensive,
     warningMs: server.requestWarningMs,
-    more: replicaMetrics(() => replica),
+    more: [...(replicaMetrics(() => replica) ?? []), ...auditMetrics(auditFile)],
     fileEnds: () => tls?.ends() ?? [],
   });
   let upstream: Upstream | undefined;
@@ -86,13 +89,14 @@ async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boole
     replica = await Promise.race([starting, ending.begun.then(() => undefined)]);
     const isReady = await Promise.race([replica?.untilReady().then(() => true), ending.begun.then(() => false)]);
     if (replica !== undefined && isReady === true)
-      await serve({ config, clock, logger, tls, metrics, upstream, replica, ending });
+      await serve({ config, clock, logger, tls, metrics, upstream, replica, ending, auditFile });
     const failure = await ending.begun;
     if (failure !== undefined) throw failure;
   } finally {
     ending.close();
     upstream?.link.close();
     metrics.close();
+    await auditFile?.close();
     await replica?.stop();
   }
 }
@@ -106,16 +110,21 @@ interface Serving {
   readonly upstream: Upstream;
   readonly replica: Replica;
   readonly ending: ShutdownReason;
+  readonly auditFile: AuditFile | undefined;
 }
 
 /** Serves clients until the shutdown begins. */
-async function serve({ config, clock, logger, tls, metrics, upstream, replica, ending }: Serving): Promise<void> {
+async function serve(parts: Serving): Promise<void> {
+  const { config, clock, logger, tls, metrics, upstream, replica, ending, auditFile } = parts;
   const { server } = config;
   const serving = new ServingState(true);
   const monitoring = await serveMonitoring({ config: server, clock, logger, tls, node: replica.member, metrics });
   // The upstream verifies tokens, so there is nothing to do before a call.
   const callers = { identify: () => undefined };
-  const handlers = replicaConsoleCalls({ replica, upstream, clock, isReadOnly: server.console === 'read-only' });
+  const users = new TokenUsers();
+  const { accounting, audit, around } = clientActivity({ config: server, clock, auditFile, userOf: users.userOf });
+  const own = replicaConsoleCalls({ replica, upstream, clock, accounting, isReadOnly: server.console === 'read-only' });
+  const handlers = audit?.consoleCalls(own) ?? own;
   const methods = replicaMethods({
     replica,
     upstream,
@@ -127,9 +136,11 @@ async function serve({ config, clock, logger, tls, metrics, upstream, replica, e
     txnOpsMax: server.txnOperationsMax,
     observe: metrics.watchResponsesSent,
   });
-  const forReplicas = server.console === 'off' ? [] : callsAsMethods(callers, handlers);
   const calls = {
-    methods: new Map([...methods, ...forReplicas]),
+    methods: new Map([
+      ...around(methods, users.interceptor),
+      ...callsAsMethods(callers, handlers, server.console !== 'off'),
+    ]),
     observer: metrics.callObserver,
     onError: (method: string, error: unknown) => logger.error('answering a call failed', { method, error }),
   };

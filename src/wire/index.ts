@@ -3,7 +3,7 @@
  * `http` has the plain requests, and client-port.ts puts them behind one port.
  */
 
-export { CallError, callStatusOf, INTERNAL, STOPPED } from './call-status.ts';
+export { CallError, callStatusOf, INTERNAL, OK, STOPPED } from './call-status.ts';
 export * from './client-port.ts';
 export * from './grpc-timeout.ts';
 export * from './held-bytes.ts';

@@ -33,7 +33,11 @@ class Records extends RecordMap {
   }
 }
 
-function naiveUsage({ kept }: Records, revision: number, { prefix, depth, limit, since = revision }: UsageQuery): UsageReport {
+function naiveUsage(
+  { kept }: Records,
+  revision: number,
+  { prefix, depth, limit, since = revision }: UsageQuery,
+): UsageReport {
   const all = [...kept.values()].filter(({ key }) => key.startsWith(prefix));
   const sum = (some: typeof all): number => some.reduce((total, { bytes }) => total + bytes, 0);
   const usageOf = (name: string, some: typeof all): Usage => {
@@ -48,8 +52,18 @@ function naiveUsage({ kept }: Records, revision: number, { prefix, depth, limit,
       .filter(({ length }) => length > Math.max(1, prefix.length))
       .slice(0, depth),
   );
-  const prefixes = [...new Set(levels)].map((name) => usageOf(name, all.filter(({ key }) => key.startsWith(name))));
-  const keys = names.map((name) => usageOf(name, all.filter(({ key }) => key === name)));
+  const prefixes = [...new Set(levels)].map((name) =>
+    usageOf(
+      name,
+      all.filter(({ key }) => key.startsWith(name)),
+    ),
+  );
+  const keys = names.map((name) =>
+    usageOf(
+      name,
+      all.filter(({ key }) => key === name),
+    ),
+  );
   const top = (some: Usage[], score: (usage: Usage) => number): Usage[] =>
     some
       .filter((usage) => score(usage) > 0)
@@ -71,7 +85,9 @@ test.each([1, 2, 3, 4, 5, 6])('sizes agree with a naive count of a random histor
   const prng = new SeededPrng(seed);
   const pick = (...items: string[]): string => items[below(prng, items.length)] ?? '';
   const anyKey = (): string =>
-    Array.from({ length: 1 + below(prng, 4) }, () => pick('a/', 'b/', '/', 'ab', '\xff', 'c/', 'x'.repeat(130))).join('');
+    Array.from({ length: 1 + below(prng, 4) }, () => pick('a/', 'b/', '/', 'ab', '\xff', 'c/', 'x'.repeat(130))).join(
+      '',
+    );
   const records = new Records();
   const store = new Store(records, new Leases());
   for (let round = 0; round < 5; round++) {
@@ -90,9 +106,18 @@ test.each([1, 2, 3, 4, 5, 6])('sizes agree with a naive count of a random histor
       while (!job.step(100));
     }
     const fromRecords = restoredStore(records, new Leases());
-    const fromIndex = restoredStore(records, new Leases(), Array.from(store.saveIndex(), (block) => block.slice()));
+    const fromIndex = restoredStore(
+      records,
+      new Leases(),
+      Array.from(store.saveIndex(), (block) => block.slice()),
+    );
     for (const prefix of ['', '/', 'a', 'a/', '\xff', 'none']) {
-      const query = { prefix, depth: 1 + below(prng, 3), limit: 1 + below(prng, 30), since: store.currentRevision - 50 };
+      const query = {
+        prefix,
+        depth: 1 + below(prng, 3),
+        limit: 1 + below(prng, 30),
+        since: store.currentRevision - 50,
+      };
       const expected = naiveUsage(records, store.currentRevision, query);
       records.reads = 0;
       for (const one of [store, fromRecords, fromIndex]) expect(finish(one.usageSteps(query))).toEqual(expected);

@@ -1,6 +1,5 @@
 /** `watchraft revert`: prints how a prefix differs from an earlier point, and with --apply writes it back. */
 
-import { isUtf8 } from 'node:buffer';
 import {
   applyRevert,
   describePoint,
@@ -13,10 +12,10 @@ import {
   withPoint,
   withState,
 } from '../../archive/index.ts';
-import type { Bytes } from '../../base/index.ts';
 import { type Client, ClientError, connect } from '../../client/index.ts';
 import { REVERT_USAGE, type RevertConfig, revertConfig } from '../../config/index.ts';
 import type { ProgramIo } from '../program-io.ts';
+import { shownKey } from '../shown-key.ts';
 import { archiveAt, counted, EXIT_ERROR, runCommand, wantedPoint, withProgress } from './command.ts';
 
 const LINES_PER_WRITE = 1000;
@@ -56,7 +55,7 @@ async function planFor(
       if (!(cause instanceof ClientError) || cause.code !== 'compacted') throw cause;
       throw new Error(`the cluster has compacted revision ${revision}: give an archive with --from`, { cause });
     });
-    io.out(`Reverting ${shown(prefix)} to revision ${revision} of the cluster.\n`);
+    io.out(`Reverting ${shownKey(prefix)} to revision ${revision} of the cluster.\n`);
     return { plan, revision };
   }
   const archive = await archiveAt(from ?? '', config.identity, io);
@@ -69,13 +68,13 @@ async function planFor(
       })),
     ),
   );
-  io.out(`Reverting ${shown(prefix)} to ${describePoint(point)} of the archive.\n`);
+  io.out(`Reverting ${shownKey(prefix)} to ${describePoint(point)} of the archive.\n`);
   return { plan, revision: point.revision };
 }
 
 function printPlan({ writes, leaseEnded }: RevertPlan, io: ProgramIo): void {
-  printEach(writes, ({ action, key }) => `${action} ${shown(key)}`, io);
-  printEach(leaseEnded, (key) => `skip   ${shown(key)} (its lease has ended)`, io);
+  printEach(writes, ({ action, key }) => `${action} ${shownKey(key)}`, io);
+  printEach(leaseEnded, (key) => `skip   ${shownKey(key)} (its lease has ended)`, io);
 }
 
 function printEach<T>(items: readonly T[], lineOf: (item: T) => string, io: ProgramIo): void {
@@ -106,15 +105,7 @@ async function apply(
   if (transactions > 1)
     io.out(`Wrote ${keys} in ${transactions} transactions, not atomically, up to revision ${revision}.\n`);
   if (conflicts.length === 0) return 0;
-  printEach(conflicts, (key) => `conflict ${shown(key)}`, io);
+  printEach(conflicts, (key) => `conflict ${shownKey(key)}`, io);
   io.err(`Error: ${counted(conflicts.length, 'key')} changed during the revert and kept the new state\n`);
   return EXIT_ERROR;
-}
-
-/** A key as one harmless line: as it is if it is plain text, otherwise quoted with its bytes escaped. */
-function shown(key: Bytes): string {
-  const bytes = Buffer.from(key);
-  if (isUtf8(bytes) && /^[^\p{C}\p{Z}"]+$/u.test(bytes.toString())) return bytes.toString();
-  const escape = (c: string): string => `\\x${c.charCodeAt(0).toString(16).padStart(2, '0')}`;
-  return `"${bytes.toString('latin1').replace(/[^ -~]|["\\]/g, escape)}"`;
 }

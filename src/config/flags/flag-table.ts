@@ -268,6 +268,13 @@ const LOGGING: readonly Flag[] = [
     ),
   ),
   used('warning-unary-request-duration', 'duration', '300ms', 'Log requests that take longer.'),
+  used('audit-log', 'string', '', 'File that gets a JSON line for each change and each denied request.'),
+  used('audit-log-reads', 'boolean', 'false', 'Write reads and watches to the audit log, too.'),
+  used('audit-log-exclude-prefixes', 'list', '', 'Leave out requests whose keys all have one of these prefixes.'),
+  writtenAs(
+    'json',
+    used('audit-log-rotation-config-json', 'string', '{"maxbackups":10}', 'As --log-rotation-config-json.'),
+  ),
 ];
 
 const TRACING: readonly Flag[] = [

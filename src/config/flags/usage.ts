@@ -22,6 +22,10 @@ export const USAGE = `Usage:
   watchraft revert --prefix <prefix> --to-revision <n> [flags]
     Put the keys of one prefix back to an earlier point.
 
+  watchraft usage [<snapshot file>] [flags]
+  watchraft top [flags]
+    Show which prefixes fill the store; show which clients load a server.
+
   watchraft --version
     Show the version.
 

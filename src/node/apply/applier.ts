@@ -19,7 +19,7 @@
 import { type Clock, type Failpoints, InvariantError, SLICE_MS } from '../../base/index.ts';
 import { decodeInternalRequest, encodeConfiguration, ProtocolError } from '../../codec/index.ts';
 import { type Applied, decodeMembershipChange, type MachineRequest } from '../../machine/index.ts';
-import type { CompactionJob } from '../../mvcc/index.ts';
+import type { CompactionJob, RevisionEvents } from '../../mvcc/index.ts';
 import type { Entry, Position } from '../../raft/index.ts';
 import { nextTick } from '../../scheduler/index.ts';
 import type { ApplyBackpressure, WatchableStore } from '../../watch/index.ts';
@@ -42,7 +42,7 @@ export interface ApplierOptions {
   /** Starts the removal that a compaction requests; resolves when it is done. */
   readonly compact: (job: CompactionJob) => Promise<void>;
   /** One entry was applied. */
-  readonly observe: (request: MachineRequest, seconds: number, ok: boolean) => void;
+  readonly observe: (request: MachineRequest, seconds: number, ok: boolean, events: RevisionEvents) => void;
   /** Everything up to `index` has been applied. */
   readonly advanced: (index: number) => void;
   /** How long a read may wait for its index. */
@@ -286,7 +286,7 @@ export class Applier {
     }
     const begun = this.#now;
     this.#now = this.#options.clock.now();
-    this.#options.observe(decoded, (this.#now - begun) / 1000, applied.ok);
+    this.#options.observe(decoded, (this.#now - begun) / 1000, applied.ok, applied.ok ? applied.events : undefined);
     return { id, outcome: this.#outcome(applied) };
   }
 

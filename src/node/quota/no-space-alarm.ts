@@ -9,7 +9,8 @@ import type { Machine } from '../../machine/index.ts';
 import type { Proposer } from '../propose/proposer.ts';
 
 const ALARM = 'nospace';
-const REMEDY = 'delete keys that are not needed, then: etcdctl compact, etcdctl defrag, etcdctl alarm disarm';
+const REMEDY =
+  'watchraft usage shows the largest prefixes; delete keys that are not needed, then: etcdctl compact, etcdctl defrag, etcdctl alarm disarm';
 
 export interface NoSpaceAlarmOptions {
   readonly memberId: bigint;

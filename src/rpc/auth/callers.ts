@@ -35,6 +35,8 @@ export class Callers {
   readonly #options: CallersOptions;
   /** Claims of verified tokens; null for an invalid one. */
   readonly #claims = new WeakMap<CallContext, JwtClaims | null>();
+  /** Users of verified JWTs, by the metadata that has the token: interceptors may pass on another context. */
+  readonly #names = new WeakMap<CallContext['metadata'], string>();
   readonly #admitted = new WeakMap<CallContext, Admitted>();
 
   constructor(options: CallersOptions) {
@@ -85,6 +87,9 @@ export class Callers {
     return usesCertificates && call.commonName ? call.commonName : undefined;
   }
 
+  /** For logs and reports, not for permissions. '' if the call has no user, or its JWT has not been verified yet. */
+  readonly nameOf = (call: CallContext): string => this.userOf(call) ?? this.#names.get(call.metadata) ?? '';
+
   /**
    * For a call that waits, once its token has been accepted. From now on of() gives its user also when the token has
    * expired, until the user is removed or gets another password. The same holds for `twin`, which acts for the call.
@@ -100,12 +105,14 @@ export class Callers {
   }
 
   async #verify(jwt: JwtTokens, call: CallContext, token: string): Promise<void> {
-    this.#claims.set(call, (await jwt.verify(token)) ?? null);
+    const claims = await jwt.verify(token);
+    this.#claims.set(call, claims ?? null);
+    if (claims !== undefined) this.#names.set(call.metadata, claims.username);
   }
 }
 
 /** The token itself, or after `Bearer`, as in HTTP. */
-function tokenOf({ metadata }: CallContext): string | undefined {
+export function tokenOf({ metadata }: CallContext): string | undefined {
   return (metadata.get('token') ?? metadata.get('authorization'))?.replace(/^Bearer /, '');
 }
 

@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import { type Clock, type Failpoints, InvariantError, type Logger } from '../../base/index.ts';
 import type { ServerConfig } from '../../config/index.ts';
 import type { MemberReports, Node } from '../../node/index.ts';
+import type { AuditFile } from '../../ops/index.ts';
 import {
   callsAsMethods,
   type JwtTokens,
@@ -14,6 +15,7 @@ import {
   watchMethod,
 } from '../../rpc/index.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
+import { clientActivity } from './client-activity.ts';
 import { clientAuth } from './client-auth.ts';
 import { openClientPort } from './client-port.ts';
 import { siteOf } from './console-site.ts';
@@ -30,6 +32,7 @@ export interface ClientServicesOptions {
   readonly reports: MemberReports;
   readonly metrics: MemberMetrics;
   readonly failpoints: Failpoints | undefined;
+  readonly auditFile: AuditFile | undefined;
 }
 
 export interface ClientServices {
@@ -67,7 +70,11 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     failpoints,
     watchable: node.watchable,
   });
-  const jsonHandlers = memberConsoleCalls({
+  const { accounting, audit, around } = clientActivity({ ...options, userOf: auth.callers.nameOf });
+  node.onLeaseEnded = audit && ((lease) => audit.leaseEnded(lease));
+  const own = memberConsoleCalls({
+    accounting,
+    store: () => node.store,
     clock,
     member: node,
     reports: options.reports,
@@ -76,9 +83,9 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     methods: api,
     isReadOnly: config.console === 'read-only',
   });
-  const forReplicas = config.console === 'off' ? [] : callsAsMethods(auth.callers, jsonHandlers);
+  const jsonHandlers = audit?.consoleCalls(own) ?? own;
   const calls = {
-    methods: new Map([...api, ...forReplicas]),
+    methods: new Map([...around(api), ...callsAsMethods(auth.callers, jsonHandlers, config.console !== 'off')]),
     observer: metrics.callObserver,
     onError: (method: string, error: unknown) => {
       logger.error('answering a call failed', { method, error });

@@ -10,6 +10,8 @@
  *     /console/api/leases        {"offset":0}          {"leases":[{"id":"7587...","ttl":42,...},...],"total":1}
  *     /console/api/children      {"prefix":"/jobs/"}   {"children":[{"folder":"/jobs/1/"},...],"next":""}
  *                                {"with":"job"}        {"children":[{"key":"/old/job",...},...],"next":""}
+ *     /console/api/usage         {"prefix":"/jobs/"}   {"total":{"keys":12,"liveBytes":4096,...},"prefixes":[...],...}
+ *     /console/api/clients       {}                    {"clients":[{"user":"app","requests":9100,...},...],...}
  *
  * Keys are text with one character for each byte, as in the server.
  */

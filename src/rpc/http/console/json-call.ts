@@ -87,9 +87,10 @@ class ConsoleCall implements CallContext {
   readonly cancelled = false;
 
   constructor(exchange: HttpExchange) {
-    const token = exchange.header('authorization');
     this.method = exchange.path;
-    this.metadata = new Map(token === undefined ? [] : [['authorization', token]]);
+    this.metadata = new Map(
+      [...exchange.headers].filter(([name]) => name === 'authorization' || name === 'user-agent'),
+    );
     this.peer = exchange.peer;
   }
 

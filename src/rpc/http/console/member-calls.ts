@@ -6,15 +6,18 @@
  */
 
 import type { Clock } from '../../../base/index.ts';
+import type { Store } from '../../../mvcc/index.ts';
 import type { Member, MemberReports } from '../../../node/index.ts';
 import { WATCH_LATENCY_BOUNDS_MS, type WatchableStore } from '../../../watch/index.ts';
 import type { Method, Methods } from '../../../wire/index.ts';
+import type { Accounting } from '../../activity/accounting.ts';
 import type { Callers } from '../../auth/callers.ts';
 import { firstKeysIn, rangeOfPrefix } from './children.ts';
 import { clusterAsSeen } from './cluster.ts';
 import { type Fields, fieldsIn, type JsonHandler } from './json-call.ts';
 import { prefixOf, requestedChildren } from './key-request.ts';
 import { leasesSeenBy } from './leases.ts';
+import { UsageWalks } from './usage.ts';
 
 export interface MemberConsoleOptions {
   readonly clock: Clock;
@@ -22,6 +25,9 @@ export interface MemberConsoleOptions {
   readonly reports: MemberReports;
   readonly watchable: WatchableStore;
   readonly callers: Callers;
+  readonly accounting: Accounting;
+  /** A snapshot replaces the store. */
+  readonly store: () => Store;
   /** The methods of the API, with their guards. */
   readonly methods: Methods;
   /** --console=read-only */
@@ -31,24 +37,47 @@ export interface MemberConsoleOptions {
 export const WATCHERS_MAX = 200;
 
 export function memberConsoleCalls(options: MemberConsoleOptions): ReadonlyMap<string, JsonHandler> {
-  const { callers } = options;
+  const { accounting, callers, clock, member, store } = options;
+  const walks = new UsageWalks(clock, store);
   return new Map<string, JsonHandler>([
     ['cluster', (_fields, call) => clusterAsSeen(options, callers.of(call))],
     ['watchers', (fields, call) => watchersSeenBy(options, fields, callers.of(call))],
     ['leases', (fields, call) => leasesSeenBy(options, fields, call)],
     ['children', (fields, call) => childrenSeenBy(options, fields, callers.of(call))],
+    [
+      'usage',
+      async (fields, call) => {
+        const caller = callers.of(call);
+        member.auth.check(caller, 'read', rangeOfPrefix(prefixOf(fields)));
+        const report = await walks.walk(fields);
+        member.auth.checkUnmoved(caller);
+        return report;
+      },
+    ],
+    [
+      'clients',
+      (_fields, call) => {
+        member.auth.checkAdmin(callers.of(call));
+        return accounting.report();
+      },
+    ],
   ]);
 }
 
-/** For replicas. */
+/** For replicas and commands. */
 export const methodFor = (name: string): string => `/watchraft.Console/${name}`;
+
+/** The commands `usage` and `top` make these calls, so they are served without a console too. */
+const FOR_COMMANDS: ReadonlySet<string> = new Set(['usage', 'clients']);
 
 export function callsAsMethods(
   callers: Pick<Callers, 'identify'>,
   responses: ReadonlyMap<string, JsonHandler>,
+  hasConsole: boolean,
 ): Methods {
+  const served = [...responses].filter(([name]) => hasConsole || FOR_COMMANDS.has(name));
   return new Map(
-    Array.from(responses, ([name, jsonHandler]): [string, Method] => [
+    served.map(([name, jsonHandler]): [string, Method] => [
       methodFor(name),
       {
         kind: 'unary',

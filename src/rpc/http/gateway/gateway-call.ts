@@ -319,5 +319,7 @@ function metadataOf(exchange: HttpExchange): ReadonlyMap<string, string> {
   }
   const authorization = exchange.header('authorization');
   if (authorization !== undefined) metadata.set('authorization', authorization);
+  const agent = exchange.header('user-agent');
+  if (agent !== undefined) metadata.set('user-agent', agent);
   return metadata;
 }

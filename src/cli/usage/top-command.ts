@@ -1,0 +1,129 @@
+/** `watchraft top`: shows the clients of a server and its most expensive requests. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { messageOf, prefixEnd } from '../../base/index.ts';
+import { type Client, ClientError, connect } from '../../client/index.ts';
+import { TOP_USAGE, topConfig } from '../../config/index.ts';
+import type { ClientReport, ClientsReport, ExpensiveRequest } from '../../rpc/index.ts';
+import { runCommand } from '../archive/command.ts';
+import type { ProgramIo, Screen } from '../program-io.ts';
+import { sizeText } from '../snapshot/snapshot-status.ts';
+import { type Column, countText, fetchReport, jsonLine, keyField, keyText, nameText, tableLines } from './report.ts';
+
+const REFRESH_MS = 1000;
+const DEADLINE_MS = 5000;
+const AGENT_LENGTH_MAX = 24;
+const METHODS_SHOWN = 2;
+
+const CURSOR_HOME = '\u001b[H';
+const CLEAR_LINE_END = '\u001b[K';
+const CLEAR_BELOW = '\u001b[J';
+
+/** `argv` begins after the word `top`. Resolves to the exit code; in a terminal it runs until a signal ends it. */
+export function topCommand(argv: readonly string[], io: ProgramIo): Promise<number> {
+  return runCommand({ name: 'top', usage: TOP_USAGE, argv, io }, async () => {
+    const { connection, format, isOnce } = topConfig(argv, io);
+    const client = connect(connection);
+    try {
+      const report = await clientsOf(client);
+      if (format === 'json') io.out(asJson(report));
+      else if (isOnce || io.screen === undefined) io.out(`${linesOf(report).join('\n')}\n`);
+      else await refresh(client, report, io, io.screen);
+      return 0;
+    } finally {
+      client.close();
+    }
+  });
+}
+
+const clientsOf = (client: Client): Promise<ClientsReport> => fetchReport(client, 'clients', {}, DEADLINE_MS);
+
+async function refresh(client: Client, first: ClientsReport, io: ProgramIo, screen: () => Screen): Promise<never> {
+  let report = first;
+  let problem: string[] = [];
+  for (;;) {
+    const { columns, rows } = screen();
+    const lines = [...problem, ...linesOf(report, Math.max(3, rows - 8 - report.expensive.length))].slice(0, rows - 1);
+    io.out(
+      `${CURSOR_HOME}${lines.map((line) => `${line.slice(0, columns - 1)}${CLEAR_LINE_END}\n`).join('')}${CLEAR_BELOW}`,
+    );
+    await sleep(REFRESH_MS);
+    try {
+      report = await clientsOf(client);
+      problem = [];
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      problem = [`These figures are old: ${nameText(messageOf(error))}`];
+    }
+  }
+}
+
+function asJson({ total, clients, expensive }: ClientsReport): string {
+  return jsonLine({
+    total,
+    clients: clients.map(({ prefix, ...rest }) => ({ ...rest, ...keyField('prefix', prefix) })),
+    expensive: expensive.map(({ key, rangeEnd, time, ...rest }) => ({
+      ...rest,
+      ...keyField('key', key),
+      ...keyField('rangeEnd', rangeEnd),
+      time: new Date(time).toISOString(),
+    })),
+  });
+}
+
+const millisecondsText = (ms: number): string => `${ms.toFixed(ms < 100 ? 1 : 0)} ms`;
+
+const WHO: readonly Column<ClientReport | ExpensiveRequest>[] = [
+  { title: 'USER', isText: true, cell: ({ user }) => nameText(user) },
+  { title: 'ADDRESS', isText: true, cell: ({ address }) => nameText(address) },
+  { title: 'AGENT', isText: true, cell: ({ agent }) => nameText(agent.slice(0, AGENT_LENGTH_MAX)) },
+];
+
+const CLIENTS: readonly Column<ClientReport>[] = [
+  ...WHO,
+  { title: 'REQ/S', cell: ({ requestsPerSecond }) => countText(requestsPerSecond) },
+  { title: 'PREFIX', isText: true, cell: ({ prefix }) => (prefix === '' ? '-' : keyText(prefix)) },
+  { title: 'IN', cell: ({ bytesIn }) => sizeText(bytesIn) },
+  { title: 'OUT', cell: ({ bytesOut }) => sizeText(bytesOut) },
+  { title: 'ERRORS', cell: ({ errors }) => countText(errors) },
+  { title: 'MEAN', cell: ({ latencyMeanMs }) => millisecondsText(latencyMeanMs) },
+  { title: 'MAX', cell: ({ latencyMaxMs }) => millisecondsText(latencyMaxMs) },
+  { title: 'WATCHES', cell: ({ watches }) => countText(watches) },
+  { title: 'LEASES', cell: ({ leases }) => countText(leases) },
+  {
+    title: 'REQUESTS',
+    isText: true,
+    cell: ({ requestsByMethod }) =>
+      Object.entries(requestsByMethod)
+        .slice(0, METHODS_SHOWN)
+        .map(([method, count]) => `${nameText(method)} ${countText(count)}`)
+        .join(', '),
+  },
+];
+
+const EXPENSIVE: readonly Column<ExpensiveRequest>[] = [
+  ...WHO,
+  { title: 'LATENCY', cell: ({ latencyMs }) => millisecondsText(latencyMs) },
+  { title: 'IN', cell: ({ bytesIn }) => sizeText(bytesIn) },
+  { title: 'OUT', cell: ({ bytesOut }) => sizeText(bytesOut) },
+  { title: 'METHOD', isText: true, cell: ({ method }) => nameText(method) },
+  { title: 'KEYS', isText: true, cell: rangeText },
+];
+
+function rangeText({ key, rangeEnd }: ExpensiveRequest): string {
+  if (rangeEnd === '') return key === '' ? '-' : keyText(key);
+  if (rangeEnd === '\0') return key <= '\0' ? 'all keys' : `${keyText(key)} and after`;
+  return rangeEnd === prefixEnd(key) ? `${keyText(key)} (prefix)` : `${keyText(key)} to ${keyText(rangeEnd)}`;
+}
+
+function linesOf({ total, clients, expensive }: ClientsReport, clientsMax: number = clients.length): string[] {
+  return [
+    `Clients in the last 5 minutes: ${countText(total)}`,
+    '',
+    ...tableLines(CLIENTS, clients.slice(0, clientsMax)),
+    '',
+    'Most expensive requests:',
+    '',
+    ...tableLines(EXPENSIVE, expensive),
+  ];
+}
