@@ -36,7 +36,7 @@ export interface ServerFlags {
   readonly grpcKeepaliveMinTime?: number | string | undefined;
   /** How often a silent connection is pinged; 0: never. Default: 2h. */
   readonly grpcKeepaliveInterval?: number | string | undefined;
-  /** Time to answer a ping before the connection is closed; 0: no pings. Default: 20s. */
+  /** Time to wait for a ping response before disconnecting; 0: no pings. Default: 20s. */
   readonly grpcKeepaliveTimeout?: number | string | undefined;
   /** The HTTP/2 under gRPC: 'native', or the library 'grpc-js'. Default: native. */
   readonly wire?: 'native' | 'grpc-js' | undefined;
@@ -56,7 +56,7 @@ export interface ServerFlags {
   readonly discoveryEndpoints?: string | readonly string[] | undefined;
   /** How long connecting to the discovery service may take. Default: 2s. */
   readonly discoveryDialTimeout?: number | string | undefined;
-  /** How long the discovery service may take to answer. Default: 5s. */
+  /** How long the discovery service may take to respond. Default: 5s. */
   readonly discoveryRequestTimeout?: number | string | undefined;
   /** Speak to the discovery service without TLS. Default: true. */
   readonly discoveryInsecureTransport?: boolean | undefined;
@@ -66,7 +66,7 @@ export interface ServerFlags {
   readonly discoveryCert?: string | undefined;
   /** Its key. */
   readonly discoveryKey?: string | undefined;
-  /** Authorities for the discovery service's certificate. */
+  /** CA bundle that verifies the discovery service. */
   readonly discoveryCacert?: string | undefined;
   /** User at the discovery service, user[:password]. */
   readonly discoveryUser?: string | undefined;
@@ -104,7 +104,7 @@ export interface ServerFlags {
   readonly clientCrlFile?: string | undefined;
   /** Host names, one of which a client certificate must have. */
   readonly clientCertAllowedHostname?: string | readonly string[] | undefined;
-  /** Authorities to check client certificates with. */
+  /** CA bundle that verifies client certificates. */
   readonly trustedCaFile?: string | undefined;
   /** Make a certificate for the client port at the start. Default: false. */
   readonly autoTls?: boolean | undefined;
@@ -118,7 +118,7 @@ export interface ServerFlags {
   readonly peerClientCertFile?: string | undefined;
   /** Its key. */
   readonly peerClientKeyFile?: string | undefined;
-  /** Authorities to check members' certificates with. */
+  /** CA bundle that verifies peer certificates. */
   readonly peerTrustedCaFile?: string | undefined;
   /** Common names, one of which a member's certificate must have. */
   readonly peerCertAllowedCn?: string | readonly string[] | undefined;

@@ -1,5 +1,5 @@
 /**
- * One member. boot.ts opens its data and makes the node.ts. A write goes through proposer.ts, raft-log.ts and
+ * One member. boot.ts opens its data and creates the node (node.ts). A write goes through proposer.ts, raft-log.ts and
  * applier.ts, a read through reader.ts.
  */
 

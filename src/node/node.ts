@@ -239,7 +239,7 @@ export class Node implements Member, LogOwner {
   /**
    * The log's or the store's disk is full, or has free space again. While it is full, writes are rejected, definitely,
    * and reads continue. A leader transfers leadership, because other members may have free space. A checkpoint may give
-   * the log a file to use again. Without it the member would wait for one for ever, because checkpoints come with
+   * the WAL a segment to recycle. Without it the member would wait for one for ever, because checkpoints come with
    * writes.
    */
   spaceChanged(of: StoredPart, isShort: boolean): void {

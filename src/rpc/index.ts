@@ -1,6 +1,6 @@
 /**
- * etcd's services. Start at services.ts; each service is named after its own. `watch` has the streams of watchers,
- * `auth` the guard before every call, `http` the JSON gateway, the probes and the console's questions, `recipes` locks
+ * etcd's services. Start at services.ts; each service has a file of its name. `watch` has the streams of watchers,
+ * `auth` the guard before every call, `http` the JSON gateway, the probes and the console's API, `recipes` locks
  * and elections, `activity` the audit log and the accounting by client.
  */
 

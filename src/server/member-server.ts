@@ -1,5 +1,5 @@
 /**
- * Puts the parts of a server together, runs it, and takes it apart again.
+ * Wires up a member, runs it, and shuts it down.
  *
  *     boot the node -> serve clients -> a signal, or a fatal error -> stop serving -> stop the node
  */
@@ -241,7 +241,8 @@ async function serveUntil({ ending, serving, handsOver = true }: Host, options: 
     'cluster-id': node.clusterId,
     'listen-client-urls': config.listenClientUrls.map(({ text }) => text),
   });
-  // Not awaited: whoever is told may be slow to take it, and the member must end when it is asked to.
+  // Not awaited: the service manager may be slow to accept the notification, and the member must end when it is asked
+  // to.
   void serving();
   const failure = await ending.begun;
   // Before clients are disconnected: while there is no leader, other members reject clients that require one, such as

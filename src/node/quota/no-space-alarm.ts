@@ -1,6 +1,6 @@
 /**
  * The NOSPACE alarm, as a member raises it for itself. It goes through the log, so every member rejects the same
- * entries from then on. It stays until an operator disarms it.
+ * entries from then on. It stays until an operator or --auto-recover-space disarms it.
  */
 
 import type { Bytes, Logger } from '../../base/index.ts';

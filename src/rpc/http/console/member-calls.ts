@@ -1,6 +1,6 @@
 /**
- * The console's own calls on a member. Replicas ask them for their own visitors, so each is also a gRPC method, with
- * JSON in its messages.
+ * The console's own calls on a member. Replicas forward them for their own visitors, so each is also a gRPC method,
+ * with JSON in its messages.
  *
  *     POST /console/api/cluster   {}       =    /watchraft.Console/cluster   {}
  */
