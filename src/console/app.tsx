@@ -14,11 +14,13 @@ import { Banner } from './parts/notice.tsx';
 import { ThemeButton } from './parts/theme.tsx';
 import { route } from './route.ts';
 import { linkTo } from './text/address.ts';
+import { ClientsView } from './views/clients.tsx';
 import { ClusterView } from './views/cluster.tsx';
 import { KeysView } from './views/keys.tsx';
 import { LeasesView } from './views/leases.tsx';
 import { LiveView } from './views/live.tsx';
 import { LogIn } from './views/log-in.tsx';
+import { UsageView } from './views/usage.tsx';
 import { UsersView } from './views/users.tsx';
 import { WatchersView } from './views/watchers.tsx';
 
@@ -28,6 +30,8 @@ const PAGES = [
   ['keys', 'Keys', KeysView],
   ['live', 'Live', LiveView],
   ['leases', 'Leases', LeasesView],
+  ['usage', 'Usage', UsageView],
+  ['clients', 'Clients', ClientsView],
   ['users', 'Users', UsersView],
 ] as const satisfies readonly (readonly [IconName, string, () => unknown])[];
 

@@ -127,12 +127,13 @@ export class Bench {
         await writeFile(path, bytes);
         return path;
       },
-      withServer: (use) => this.#onNewDirectory(side, (dataDir) => this.#withServerOn(side, dataDir, use)),
+      withServer: (use, moreFlags) =>
+        this.#onNewDirectory(side, (dataDir) => this.#withServerOn(side, dataDir, use, { moreFlags })),
       withServerOn: (dataDirName, use) => this.#withServerOn(side, join(this.#root, `${side}-${dataDirName}`), use),
       withTlsServer: (use) =>
         this.#onNewDirectory(side, async (dataDir) => {
           const tls = { ...(await certificateFiles(files)), port: this.#nextPort() };
-          return await this.#withServerOn(side, dataDir, (server) => use(server, tls.port), tls);
+          return await this.#withServerOn(side, dataDir, (server) => use(server, tls.port), { tls });
         }),
       withLearner: (of, use) =>
         this.#onNewDirectory(side, (dataDir) => withLearner(of, { dataDir, clientPort: this.#nextPort() }, use)),
@@ -175,11 +176,11 @@ export class Bench {
     side: Side,
     dataDir: string,
     use: (server: BenchServer) => Promise<T>,
-    tls?: ServerOptions['tls'],
+    options: Pick<ServerOptions, 'tls' | 'moreFlags'> = {},
   ): Promise<T> {
     const clientPort = this.#portOf.get(dataDir) ?? this.#nextPort();
     this.#portOf.set(dataDir, clientPort);
-    const location = { dataDir, clientPort, core: this.#coreOf(0), tls };
+    const location = { dataDir, clientPort, core: this.#coreOf(0), ...options };
     await using server = await BenchServer.start({ ...this.#base(side), ...location });
     // Without the await the server would be stopped before it is used.
     return await use(server);

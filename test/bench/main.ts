@@ -35,6 +35,7 @@ import { size } from './work-size.ts';
 import { slowWatcher } from './work-slow-watcher.ts';
 import { snapshots } from './work-snapshots.ts';
 import { startup } from './work-startup.ts';
+import { usage } from './work-usage.ts';
 
 const RESULTS = join(import.meta.dirname, '../../docs/performance.md');
 /** As the image starts it. */
@@ -55,6 +56,7 @@ const WORKS: readonly Work[] = [
   latency,
   slowWatcher,
   secure,
+  usage,
   leases,
   leaseEnds,
   memory,

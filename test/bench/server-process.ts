@@ -47,6 +47,7 @@ export interface ServerOptions {
   /** Without it the server is a cluster of one. */
   readonly membership?: ClusterMembership;
   readonly tls?: TlsPort | undefined;
+  readonly moreFlags?: readonly string[] | undefined;
   /** Behind the command, in place of the flags of a member. */
   readonly args?: readonly string[];
   /** Unless said otherwise it is ready when it serves a linearizable read. */
@@ -243,6 +244,7 @@ function memberFlags(options: ServerOptions): string[] {
     // Ten million keys come near etcd's default.
     `--quota-backend-bytes=${QUOTA_BYTES}`,
     '--log-level=warn',
+    ...(options.moreFlags ?? []),
     ...(isEtcd ? ['--logger=zap', '--enable-pprof'] : []),
   ];
 }

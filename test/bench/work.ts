@@ -41,7 +41,7 @@ export interface Stage {
   /** Makes the file and gives its path; it is gone after the round. */
   file(name: string, bytes: Uint8Array): Promise<string>;
   /** Runs `use` with a server on an empty data directory; both are gone after it. */
-  withServer<T>(use: (server: BenchServer) => Promise<T>): Promise<T>;
+  withServer<T>(use: (server: BenchServer) => Promise<T>, moreFlags?: readonly string[]): Promise<T>;
   /** The same with a server that has a second port, which speaks TLS. */
   withTlsServer<T>(use: (server: BenchServer, tlsPort: number) => Promise<T>): Promise<T>;
   /** The same with three members. */

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { RealClock } from '../../src/clock/index.ts';
@@ -65,7 +65,7 @@ test('drops and counts what comes faster than the disk takes it, and continues',
     expect(logger.entries.map(({ fields }) => fields['total'])).toEqual([1, 3]);
   }));
 
-test.skipIf(!existsSync('/dev/full'))('drops and counts what a full disk rejects', async () => {
+test('drops and counts what a full disk rejects', async () => {
   const logger = new MemoryLogger();
   const file = await open('/dev/full', logger);
   file.write('one\n');

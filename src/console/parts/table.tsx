@@ -56,3 +56,23 @@ export function Table<T>({ label, columns, rows, keyOf, toneOf }: TableProps<T>)
 export function State({ tone, children }: { readonly tone: string; readonly children: ComponentChildren }) {
   return <span class={`state ${tone}`}>{children}</span>;
 }
+
+interface TableCardProps {
+  readonly title: string;
+  readonly note?: string;
+  readonly isShown: boolean;
+  readonly children: ComponentChildren;
+}
+
+export function TableCard({ title, note = '', isShown, children }: TableCardProps) {
+  if (!isShown) return null;
+  return (
+    <section class="card" aria-label={title}>
+      <header>
+        <h2>{title}</h2>
+        {note !== '' && <span class="soft">{note}</span>}
+      </header>
+      {children}
+    </section>
+  );
+}

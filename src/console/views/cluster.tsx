@@ -7,6 +7,7 @@ import { Chart, type Line } from '../parts/chart.tsx';
 import { MemberLink } from '../parts/member-link.tsx';
 import { Banner, Loading } from '../parts/notice.tsx';
 import { type Column, State, Table } from '../parts/table.tsx';
+import { linkTo } from '../text/address.ts';
 import { compact, count, duration, plural, size } from '../text/numbers.ts';
 import { FirstKey } from './first-key.tsx';
 import { BlockedRepairs, Repairs } from './repairs.tsx';
@@ -74,8 +75,8 @@ function Alarms({ cluster: { members } }: { readonly cluster: Cluster }) {
     <>
       {full !== '' && (
         <Banner tone="bad" title={`The store of ${full} has reached its quota: writes are refused`}>
-          Compact the history, give the space back on every member, then end the alarm. If the keys themselves need
-          more, raise <code>--quota-backend-bytes</code> first.
+          <a href={linkTo('usage')}>See the largest prefixes.</a> Compact the history, give the space back on every
+          member, then end the alarm. If the keys themselves need more, raise <code>--quota-backend-bytes</code> first.
           <pre>{'etcdctl compact REVISION\netcdctl defrag --cluster\netcdctl alarm disarm'}</pre>
         </Banner>
       )}

@@ -141,7 +141,7 @@ function Found({ watchers, total, seesAll }: Watchers) {
 }
 
 /** A key, everything below a prefix, or from one key to another. */
-function Range({ range: { key, end } }: Pick<Watcher, 'range'>) {
+export function Range({ range: { key, end } }: Pick<Watcher, 'range'>) {
   if (end === undefined) return <span class="mono">{brief(key)}</span>;
   if (end === '\u0100' && key === '\0') return <>All keys</>;
   if (end === prefixEnd(key) || end === '\u0100') {

@@ -51,7 +51,7 @@ const CANCELED = 4;
 
 export interface ExpensiveRequest extends ClientName {
   readonly method: string;
-  /** Of its first operation, as in etcd's API. */
+  /** The range of its first operation, as in etcd's API. */
   readonly key: Key;
   readonly rangeEnd: Key;
   readonly latencyMs: number;

@@ -10,11 +10,13 @@ import { CallError, PERMISSION_DENIED } from '../../api/call.ts';
 import { childrenOf, FOUND_MAX, search, writes } from '../../api/keys.ts';
 import { usePoll } from '../../api/poll.ts';
 import type { Folder, Leaf } from '../../api/types.ts';
+import { totalBytes, type Usage, useUsage } from '../../api/usage.ts';
 import { type KeyRange, readableRanges } from '../../api/users.ts';
 import { Icon } from '../../parts/icon.tsx';
 import { Failure, Loading } from '../../parts/notice.tsx';
 import { linkTo } from '../../text/address.ts';
 import { type Key, prefixEnd, shown } from '../../text/bytes.ts';
+import { compact, plural, size } from '../../text/numbers.ts';
 
 interface TreeProps {
   readonly prefix: Key;
@@ -59,6 +61,9 @@ type Found =
   | { readonly readable: readonly KeyRange[] };
 
 const LOOK_EVERY_MS = 3000;
+const SIZES_EVERY_MS = 15_000;
+/** The largest folders of a level get their sizes. */
+const SIZES_MAX = 1000;
 
 /** The first `pages` pages of a level. */
 async function levelOf(prefix: Key, pages: number, signal: AbortSignal): Promise<Found> {
@@ -83,6 +88,7 @@ function Level({ prefix, depth, chosen }: LevelProps) {
     }
   };
   const { data, error } = usePoll(LOOK_EVERY_MS, ask, [pages.value, writes.value]).value;
+  const sizes = useUsage(prefix, SIZES_MAX, SIZES_EVERY_MS).data;
 
   if (data === undefined && error !== undefined) return <Failure error={error} />;
   if (data === undefined) {
@@ -97,6 +103,7 @@ function Level({ prefix, depth, chosen }: LevelProps) {
   if (children.length === 0) {
     return <Note>{prefix === '' ? 'There are no keys yet.' : `No key begins with ${shown(prefix)}`}</Note>;
   }
+  const usageOf = new Map(sizes?.copied === undefined ? sizes?.prefixes.map((usage) => [usage.name, usage]) : []);
   // A name is shown from the last slash of what all have in common.
   const base = prefix.lastIndexOf('/') + 1;
   return (
@@ -107,6 +114,7 @@ function Level({ prefix, depth, chosen }: LevelProps) {
             key={child.folder}
             folder={child.folder}
             name={child.folder.slice(base)}
+            usage={usageOf.get(child.folder)}
             depth={depth}
             chosen={chosen}
           />
@@ -198,12 +206,13 @@ function Note({ children }: { readonly children: ComponentChildren }) {
 
 interface FolderItemProps {
   readonly folder: Key;
+  readonly usage?: Usage | undefined;
   readonly name: Key;
   readonly depth: number;
   readonly chosen: Key | null;
 }
 
-function FolderItem({ folder, name, depth, chosen }: FolderItemProps) {
+function FolderItem({ folder, name, usage, depth, chosen }: FolderItemProps) {
   const isOpen: Signal<boolean> = useSignal(folder === '/');
   // A visitor who comes by a link sees the folders above the key open.
   useEffect(() => {
@@ -218,11 +227,20 @@ function FolderItem({ folder, name, depth, chosen }: FolderItemProps) {
         aria-expanded={isOpen.value}
         tabIndex={-1}
         class="item folder"
+        aria-label={shown(name)}
+        title={
+          usage && `${plural(usage.keys, 'key')}, ${size(usage.liveBytes)} live, ${size(usage.historyBytes)} of history`
+        }
         style={{ '--depth': depth }}
         onClick={() => (isOpen.value = !isOpen.value)}
       >
         <Icon name="chevron" />
         <span>{shown(name)}</span>
+        {usage !== undefined && (
+          <small>
+            {compact(usage.keys)} · {size(totalBytes(usage))}
+          </small>
+        )}
       </button>
       {isOpen.value && <Level prefix={folder} depth={depth + 1} chosen={chosen} />}
     </>

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { takePorts } from '../support/ports.ts';
+import { hasTools } from '../support/tools.ts';
+import { Chromium, faultsOf } from './browser.ts';
+import { Members } from './members.ts';
+
+test.skipIf(!hasTools('chromium'))(
+  'a prefix that one client floods comes to the top of Usage and Clients',
+  async () => {
+    await using members = await Members.start(takePorts(), 1);
+    await using chromium = await Chromium.start();
+    const { client } = members;
+    for (let i = 0; i < 3; i++) await client.put(`/large/${i}`, 'x'.repeat(1_000_000));
+    const usage = await chromium.open(`${members.url(0)}#/usage`);
+    const clients = await chromium.open(`${members.url(0)}#/clients`);
+    const firstRow = (page: typeof usage, name: string): ReturnType<typeof usage.locator> =>
+      page.getByRole('table', { name }).getByRole('row').nth(1);
+    await firstRow(usage, 'Largest prefixes').getByRole('link', { name: '/large/' }).waitFor();
+
+    const flood = new AbortController();
+    const flooding = (async (): Promise<void> => {
+      for (let i = 0; !flood.signal.aborted; i++) await client.put(`/flood/${i % 50}`, 'x'.repeat(100));
+    })();
+    try {
+      await firstRow(usage, 'Growing now').getByRole('link', { name: '/flood/' }).waitFor();
+      await firstRow(clients, 'Busiest clients').getByRole('link', { name: '/flood/' }).waitFor();
+    } finally {
+      flood.abort();
+      await flooding;
+    }
+    for (const page of [usage, clients]) expect(await faultsOf(page)).toEqual([]);
+
+    await usage.getByRole('link', { name: '/large/', exact: true }).click();
+    await usage.getByText('3 keys with 2.9 MB').waitFor();
+    await usage.getByRole('link', { name: 'Keys', exact: true }).click();
+    await usage.getByRole('treeitem', { name: 'large/' }).getByText('3 · 2.9 MB').waitFor();
+    expect(chromium.logThrottle).toEqual([]);
+  },
+);
