@@ -5,7 +5,7 @@ import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { leasesOfEtcd, type UnaryCall } from '../../src/replica/upstream/etcd-leases.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 
-const LEASES = 10_000;
+const LEASES = 20_000;
 const KEYS = 5000;
 
 /** Time passes with each look at it. */

@@ -287,7 +287,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
       call.end();
       await responseOf(call);
       await over.promise;
-      expect(ended.toSorted()).toEqual(['served', 'conversation', 'late', 'rejected']);
+      expect(ended.toSorted()).toEqual(['conversation', 'late', 'rejected', 'served']);
     });
 
     test('a completed call does not count as cancelled', async () => {

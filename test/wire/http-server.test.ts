@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { connect } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { getOnly, HttpServer, PortMux } from '../../src/wire/index.ts';
 
@@ -14,11 +12,16 @@ test('a client whose header never ends gets an error and is disconnected', async
   const { port } = await mux.listen('127.0.0.1', 0);
   const socket = connect(port, '127.0.0.1');
   socket.write('GET /hello HTTP/1.1\r\nhost: here\r\nx: ');
-  const dripping = setInterval(() => socket.write('x'), 10);
-  const ended = once(socket, 'end').then(() => clearInterval(dripping));
+  let received = '';
+  socket.setEncoding('utf8').on('data', (chunk: string) => (received += chunk));
+  // The server closes the connection with bytes unread, so it may end in a reset.
+  socket.on('error', (error) => expect(error).toMatchObject({ code: 'ECONNRESET' }));
+  const closed = new Promise((resolve) => socket.once('close', resolve));
+  // Each byte is written after a poll for input. A write that met the reset would discard the unread response.
+  const dripping = setInterval(() => setImmediate(() => received === '' && socket.write('x')), 10);
   try {
-    expect(await text(socket)).toContain('408 Request Timeout');
-    await ended;
+    await closed;
+    expect(received).toContain('408 Request Timeout');
     const response = await fetch(`http://127.0.0.1:${port}/hello`, { headers: { connection: 'close' } });
     expect(await response.text()).toBe('hello');
   } finally {
