@@ -227,7 +227,6 @@ function FolderItem({ folder, name, usage, depth, chosen }: FolderItemProps) {
         aria-expanded={isOpen.value}
         tabIndex={-1}
         class="item folder"
-        aria-label={shown(name)}
         title={
           usage && `${plural(usage.keys, 'key')}, ${size(usage.liveBytes)} live, ${size(usage.historyBytes)} of history`
         }
