@@ -236,7 +236,7 @@ function FolderItem({ folder, name, usage, depth, chosen }: FolderItemProps) {
         <Icon name="chevron" />
         <span>{shown(name)}</span>
         {usage !== undefined && (
-          <small>
+          <small aria-hidden="true">
             {compact(usage.keys)} · {size(totalBytes(usage))}
           </small>
         )}
