@@ -136,6 +136,7 @@ export const watchHistory: readonly Transcript[] = [
       create('s', { key: 'a', start_revision: -1 }),
       differs('negativeStart', read('s', 1)),
       noted('the stream lives', create('s', { key: 'b', watch_id: 5 })),
+      read('s', 1),
       put('b', '9'),
       readTo('s', { 5: 9 }),
     ],
