@@ -103,12 +103,12 @@ test.each([
 /** The members are down until the server has waited this often. */
 function away(pauses: number): { readonly openChannel: OpenChannel; readonly pause: () => Promise<void> } {
   let left = pauses;
-  const ask = async (): Promise<Uint8Array> => {
+  const unary = async (): Promise<Uint8Array> => {
     if (left > 0) throw new Error('connection refused');
     return encodePeerMembers(response(...OTHERS, at(3n, '', 'http://c')));
   };
   return {
-    openChannel: () => ({ ask, close: () => undefined }) as unknown as ReturnType<OpenChannel>,
+    openChannel: () => ({ unary, close: () => undefined }) as unknown as ReturnType<OpenChannel>,
     pause: async () => void left--,
   };
 }
