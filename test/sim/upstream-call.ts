@@ -326,11 +326,13 @@ class ServedCall implements CallContext, DuplexStream {
   }
 
   onCancelled(listener: () => void): void {
-    this.#onCancelled.push(listener);
+    if (this.cancelled) queueMicrotask(listener);
+    else this.#onCancelled.push(listener);
   }
 
   onEnded(listener: () => void): void {
-    this.#onEnded = listener;
+    if (this.#isOver) queueMicrotask(listener);
+    else this.#onEnded = listener;
   }
 
   onMessage(listener: (message: Bytes) => void): void {
