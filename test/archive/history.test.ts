@@ -46,6 +46,10 @@ interface History {
   readonly promised: readonly number[];
 }
 
+async function restorableUntil(archive: string): Promise<number> {
+  return Math.max(...(await statusOf(archive)).ranges.map(({ to }) => Date.parse(to.time)));
+}
+
 async function randomHistory(client: Client, endpoint: string, archive: string, prng: Prng): Promise<History> {
   const start = (): ReturnType<typeof archiving> =>
     archiving(endpoint, archive, { flags: [`--base-interval=${pick(prng, ['300ms', '1h'])}`] });
@@ -81,8 +85,10 @@ async function randomHistory(client: Client, endpoint: string, archive: string, 
         isUp = !isUp;
       } else if (isUp && below(prng, 12) === 0) {
         await archiver.caughtUp();
-        marks.push([Date.now(), revision]);
-        await archiver.caughtUp();
+        const time = Date.now();
+        marks.push([time, revision]);
+        // Only a heartbeat records that the cluster was idle. A kill before it would leave this time in a gap.
+        await expect.poll(() => restorableUntil(archive), { interval: 10 }).toBeGreaterThan(time);
       }
     }
     await (isUp ? archiver.caughtUp() : restart());
