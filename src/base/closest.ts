@@ -1,19 +1,19 @@
 /** Finds the word that was probably meant: 'name' for 'nmae'. */
 
-/** The word with the fewest slips, one in three letters at most: a letter too many, missing, wrong or swapped. */
+/** The word with the fewest typos, one in three letters at most: a letter too many, missing, wrong or swapped. */
 export function closest(given: string, words: Iterable<string>): string | undefined {
   let found: string | undefined;
   let fewest = Math.max(1, Math.floor(given.length / 3)) + 1;
   for (const word of words) {
     if (Math.abs(word.length - given.length) >= fewest) continue;
-    const count = slips(given, word);
+    const count = editDistance(given, word);
     if (count < fewest) [found, fewest] = [word, count];
   }
   return found;
 }
 
 /** The optimal string alignment distance. */
-function slips(a: string, b: string): number {
+function editDistance(a: string, b: string): number {
   let before: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, at) => at);
   for (let i = 1; i <= a.length; i++) {

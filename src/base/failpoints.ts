@@ -3,7 +3,7 @@
  * so tools for etcd's failpoints work here.
  *
  *     const text = await this.#failpoints?.reach('walBeforeSync');   // can wait: a sleep delays this path only
- *     this.#failpoints?.hit('raftBeforeAdvance');                    // cannot: a sleep holds the whole member
+ *     this.#failpoints?.hit('raftBeforeAdvance');                    // cannot: a sleep blocks the event loop
  *
  * A part gets Failpoints as an argument, like a Clock. In production there are none, and each site costs
  * one read of a field. ops/failpoints arms them; docs/failpoints.md lists them.
@@ -60,15 +60,15 @@ export const FAILPOINTS = [
 
 export type FailpointName = (typeof FAILPOINTS)[number];
 
-/** The text of `return("text")`, if the step is to fail. Most moments have no step that could fail, and ignore it. */
+/** The text of `return("text")`, if the step is to fail. Most failpoints cannot fail, and ignore it. */
 export type InjectedFailure = string | undefined;
 
 export interface Failpoints {
-  /** Passes a moment at which the code cannot wait. */
+  /** Passes a failpoint at which the code cannot wait. */
   hit(name: FailpointName): InjectedFailure;
   /**
-   * Passes a moment at which the code can wait: at once if it returns undefined, else when the promise resolves. Never
-   * rejects.
+   * Passes a failpoint at which the code can wait: at once if it returns undefined, else when the promise resolves.
+   * Never rejects.
    */
   reach(name: FailpointName): PromiseLike<InjectedFailure> | undefined;
 }

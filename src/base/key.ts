@@ -36,7 +36,7 @@ export interface KeysInOrder {
   all(): readonly Key[];
   /**
    * All of them as they are when the loop begins, in short lists, between which they may change. Keys that are removed
-   * before their turn come last.
+   * before the loop reaches them come last.
    */
   runs(): Iterable<readonly Key[]>;
 }

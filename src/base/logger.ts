@@ -31,7 +31,7 @@ export interface Logger {
 
 const nothing = (): void => {};
 
-/** Says nothing. */
+/** Discards all messages. */
 export const SILENT_LOGGER: Logger = {
   debug: nothing,
   info: nothing,

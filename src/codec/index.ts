@@ -1,6 +1,6 @@
 /**
- * Bytes that are read and written by hand, a file for each kind of message. `proto-reader` and `proto-writer` serve all
- * of them.
+ * Encodings, a file for each kind of message. Hot paths and files on disk are encoded by hand (proto-reader.ts,
+ * proto-writer.ts, strict.ts); other messages use the generated classes (generated.ts).
  */
 
 export * from './alarm-request.ts';

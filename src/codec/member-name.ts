@@ -4,7 +4,7 @@
  *     'e5b1c0ffee123456'  =  0xe5b1c0ffee123456n  =  low 0xee123456, high 0xe5b1c0ff
  *
  * Every message names two members, and making bigints and texts takes longer than the rest of its encoding. So the
- * forms of the members met last are remembered.
+ * forms of recent members are cached.
  */
 
 import type { MemberId } from '../raft/index.ts';
@@ -17,7 +17,7 @@ export interface MemberForms {
   readonly high: number;
 }
 
-/** More than a cluster has. Beyond it all are forgotten. */
+/** More than a cluster has. The cache is cleared when it is full. */
 const REMEMBERED_MAX = 64;
 
 const byName = new Map<MemberId, MemberForms>();

@@ -56,8 +56,8 @@ export interface BlockedRepair {
 
 /** A replica that follows the member. */
 export interface ReplicaReport {
-  /** In its own words. */
-  readonly introduction: string;
+  /** What the replica reports about itself, as JSON. */
+  readonly description: string;
   /** It has been notified of everything up to here. */
   readonly revision: number;
 }
@@ -99,8 +99,8 @@ export function decodeMemberReport(bytes: Bytes): MemberReport {
     watchers: numberOf(report.watchers),
     slowWatchers: numberOf(report.slow_watchers),
     delays: report.delays_plus_one.map((count) => numberOf(count) - 1),
-    replicas: report.replicas.map(({ introduction, revision }) => ({
-      introduction: introduction ?? '',
+    replicas: report.replicas.map(({ description, revision }) => ({
+      description: description ?? '',
       revision: numberOf(revision),
     })),
     repairs: report.repairs.map(({ at_ms: atMs, action, what, reason }) => ({

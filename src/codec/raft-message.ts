@@ -355,7 +355,7 @@ function readMemberChange(bytes: Bytes): { kind: (typeof MEMBER_CHANGE_KINDS)[nu
 }
 
 function writeVerdict(writer: ProtoWriter, response: LeaderVerdict): void {
-  if (response.kind === 'refused') {
+  if (response.kind === 'rejected') {
     writer.bytesField(FIELD.rejection, Buffer.from(response.reason, 'utf8'));
     return;
   }
@@ -366,5 +366,5 @@ function writeVerdict(writer: ProtoWriter, response: LeaderVerdict): void {
 function verdictOf({ rejection, index, indexTerm }: Fields): LeaderVerdict {
   if (rejection === '') return { kind: 'appended', index, term: indexTerm };
   // An unknown reason, from a newer version, is still a rejection.
-  return { kind: 'refused', reason: REJECTIONS.find((known) => known === rejection) ?? 'noLeader' };
+  return { kind: 'rejected', reason: REJECTIONS.find((known) => known === rejection) ?? 'noLeader' };
 }

@@ -5,10 +5,11 @@
  *     record        08 type | 10 crc | 1a length data
  *     padding       zeros up to a multiple of 8, so that every length word is at a multiple of 8
  *
- * `crc` is the CRC-32C of the data of all records so far, including this one. It forms a chain: a record that is
- * removed, changed, or left from an older use of the file breaks all that follow. A record of type `crc` adds nothing
- * to the chain and only repeats its value. There are two kinds. Without data it opens a file, with the value at the end
- * of the file before. With data it is a *seal*, which ends each group of records that were written together:
+ * `crc` is the CRC-32C of the data of all records so far, including this one. It forms a chain: after a record that
+ * is missing, changed, or left from the file's earlier use, no CRC matches. A record of type `crc` adds nothing
+ * to the chain and only repeats its value. Without data it opens a file, and has the last CRC of the previous
+ * file. With data it is a *seal*. A seal ends each group of records that were written together, and
+ * one more follows the group's sync:
  *
  *     record record record seal | seal | record seal | seal | 0 0 0 | stale records of the file's earlier use
  *     one write, one sync         after the sync
@@ -55,14 +56,14 @@ const FIELD_DATA = (3 << 3) | 2;
 export const WAL_ALIGNMENT_BYTES = 8;
 const LENGTH_WORD_BYTES = 8;
 
-/** The most that framing adds to a record's data: length word, type, CRC, the data's tag and length, padding. */
+/** The most bytes that framing adds to a record's data: length word, type, CRC, the data's tag and length, padding. */
 const FRAME_BYTES_MAX = LENGTH_WORD_BYTES + 2 + (1 + 5) + (1 + 5) + (WAL_ALIGNMENT_BYTES - 1);
 
 const SEAL_FIELD_BYTES = 8;
 const SEAL_TAG_AT = 2 * SEAL_FIELD_BYTES;
-/** The least that precedes a record's data: length word, type, CRC, the data's tag and length. */
+/** The fewest bytes before a record's data: length word, type, CRC, the data's tag and length. */
 const FRAME_HEAD_BYTES_MIN = LENGTH_WORD_BYTES + 2 + 2 + 2;
-/** The zeros after each write. They reach beyond the next seal, so that it needs none of its own on disk. */
+/** The zeros after each write. They are longer than a seal, so the seal after the sync has zeros behind it on disk. */
 const TERMINATOR_BYTES = 64;
 
 /** The most bytes that a record, an entry and a seal take in the file. */
@@ -119,7 +120,7 @@ export class WalRecordWriter {
     return this.#crc;
   }
 
-  /** The bytes of the group's records. The next group begins this far behind it. */
+  /** The bytes of the group's records. The next group begins at this offset from the start of this one. */
   get length(): number {
     return this.#length;
   }
@@ -267,14 +268,14 @@ export function* taggedSeals(file: Bytes, from: number, tag: Bytes): Iterable<Wa
   const buffer = Buffer.from(file.buffer, file.byteOffset, file.length);
   const tagAtMin = FRAME_HEAD_BYTES_MIN + SEAL_TAG_AT;
   for (let found = buffer.indexOf(tag, from + tagAtMin); found >= 0; found = buffer.indexOf(tag, found + 1)) {
-    // The CRC before the tag takes up to four bytes more.
+    // The CRC is a varint, so the tag is up to four bytes later. Rounding down to the alignment removes them.
     const offset = found - tagAtMin - ((found - tagAtMin) % WAL_ALIGNMENT_BYTES);
     const seal = sealAt(offset, readWalRecord(file, offset), tag);
     if (seal?.syncedOffset !== undefined) yield seal;
   }
 }
 
-/** The first seal of either format at or after `from`, a multiple of 8. Much slower than taggedSeals. */
+/** The first seal of either format at or after `from`, which must be a multiple of 8. Much slower than taggedSeals. */
 export function findSeal(file: Bytes, from: number, tag: Bytes): WalSeal | undefined {
   for (let at = from; at + LENGTH_WORD_BYTES + 4 <= file.length; at += WAL_ALIGNMENT_BYTES) {
     if (file[at + LENGTH_WORD_BYTES] !== FIELD_TYPE || file[at + LENGTH_WORD_BYTES + 1] !== TYPE_NUMBERS.crc) continue;

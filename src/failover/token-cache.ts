@@ -25,7 +25,7 @@ export interface TokenCacheOptions {
   readonly backoffMsMax: number;
 }
 
-/** The number of rejections before the backoff begins. The user may be in the making. */
+/** The number of rejections before the backoff begins. The user may be about to be created. */
 const FREE_REJECTIONS = 3;
 const BACKOFF_MS_FIRST = 500;
 

@@ -4,9 +4,9 @@
  *     clock    0   100   200            9 200   9 300        the process was stopped for nine seconds
  *     leases   0   100   200            1 200   1 300
  *
- * A process that is stopped, or whose event loop is held, cannot hear keepalives. If that time counted, leases would
- * end although their owners did everything right. So between two clock readings at most one step counts, and the
- * lessor must look often. This time never runs faster than the clock, so no lease ends early.
+ * A process that is stopped, or whose event loop is blocked, cannot receive keepalives. If that time counted, leases
+ * would end although their owners did everything right. So between two clock readings at most one step counts, and the
+ * lessor must read the clock often. This time never runs faster than the clock, so no lease ends early.
  */
 
 import { LEASE_TIME_STEP_MS_MAX } from './limits.ts';

@@ -14,7 +14,7 @@
  *   it was requested (node/lease/lease-keeper.ts). So everything that an earlier leader promised was promised before
  *   this one began to count.
  * - A lease whose revocation was proposed is renewed only if that proposal has certainly failed.
- * - Before a lease with a checkpoint is renewed, the checkpoint is taken back. Otherwise the next leader would count
+ * - Before a lease with a checkpoint is renewed, the checkpoint is cleared. Otherwise the next leader would count
  *   from it.
  *
  * After a promotion, leases that were granted at different times would all end within the same seconds. Those that are
@@ -46,7 +46,7 @@ export interface Checkpoint {
 }
 
 /**
- * `unknown`: the lease does not exist or is ending. `written`: its checkpoint must be taken back first. `ttl` is in
+ * `unknown`: the lease does not exist or is ending. `written`: its checkpoint must be cleared first. `ttl` is in
  * seconds.
  */
 export type Renewal = { readonly kind: 'renewed'; readonly ttl: number } | { readonly kind: 'unknown' | 'written' };
@@ -108,7 +108,7 @@ export class Lessor {
     const isTimed = row !== NO_ROW;
     if (lease === undefined || (isTimed && this.#isOver(row, now))) return UNKNOWN;
     if (lease.remainingTtl > 0 || (isTimed && this.#timed.get(row, IS_WRITTEN) === 1)) {
-      // No checkpoint is made until this one has been taken back.
+      // No checkpoint is made until this one has been cleared.
       if (isTimed) this.#checkpointLater(row, now);
       return WRITTEN;
     }
@@ -121,8 +121,8 @@ export class Lessor {
     return { kind: 'renewed', ttl: lease.ttl };
   }
 
-  /** An applied entry has taken back the checkpoint of the lease, so it can be renewed. */
-  takenBack(id: bigint): void {
+  /** An applied entry has cleared the checkpoint of the lease, so it can be renewed. */
+  checkpointCleared(id: bigint): void {
     const row = this.#timed.find(id);
     if (row !== NO_ROW) this.#timed.set(row, IS_WRITTEN, 0);
   }
@@ -222,7 +222,7 @@ function leftMs({ ttl, remainingTtl }: Lease): number {
 }
 
 /**
- * Finds a second for each end that is not full yet: its own, or a later one.
+ * Limits the expiries per second. An expiry whose second is full moves to the next second that is not.
  *
  *     at most 2 a second     5.1  5.7  5.2  6.9  5.3     ->     5.1  5.7  6.2  6.9  7.3
  */

@@ -1,5 +1,5 @@
 /**
- * The replicated state machine: every member carries out every entry of the log with it, in order (Ongaro, section
+ * The replicated state machine: every member applies every entry of the log to it, in order (Ongaro, section
  * 3.2).
  *
  *     entry -> request -> apply -> the result, for the client
@@ -64,7 +64,7 @@ export interface LeaseGrantResult {
   readonly revision: number;
 }
 
-/** A lease was revoked, or some were written down. */
+/** A lease was revoked, or leases were checkpointed. */
 export interface LeaseResult {
   readonly kind: 'lease';
   readonly revision: number;
@@ -90,8 +90,8 @@ export type Applied =
   | { readonly ok: false; readonly error: ErrorCode };
 
 /**
- * Requests that the CORRUPT alarm forbids: those that change keys, or the leases that keep them. Signing in, replacing
- * members and disarming the alarm stay possible.
+ * Requests that the CORRUPT alarm forbids: those that change keys, or the leases that keep them. Authenticating,
+ * replacing members and disarming the alarm stay possible.
  */
 const OF_DATA: ReadonlySet<MachineRequest['kind']> = new Set([
   'put',
@@ -142,7 +142,7 @@ export class Machine {
   }
 
   /**
-   * Carries out the request of the entry at `index`, if its author has the permission. Throws only for a broken
+   * Applies the request of the entry at `index`, if its author has the permission. Throws only for a broken
    * invariant.
    */
   apply(request: MachineRequest, author: Author = NOBODY, index = 0): Applied {

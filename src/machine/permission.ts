@@ -5,7 +5,7 @@
  *
  *     put k                      write k
  *     put k, prev_kv             write k, read k
- *     put k, lease L             write k, and every key of L: the holder of a lease can let all of them die
+ *     put k, lease L             write k, and every key of L: the holder of a lease can let all of them expire
  *     delete [a, f), prev_kv     write [a, f), read [a, f)
  *     txn                        read what is compared; what each operation needs
  *     revoke lease L             write every key of L

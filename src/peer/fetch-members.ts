@@ -11,8 +11,8 @@ import { MEMBERS_METHOD } from './hello.ts';
 import { MEMBERS_MS_MAX } from './limits.ts';
 
 /**
- * Asks the members at these peer URLs one after the other and resolves to the first response. Rejects if none responds,
- * with what each one said.
+ * Requests the list from these peer URLs one after the other, and resolves to the first response. Rejects if none
+ * responds, with the error of each.
  */
 export async function fetchMembers(
   urls: readonly string[],
@@ -31,7 +31,7 @@ export async function fetchMembers(
 }
 
 /**
- * Asks the members at these peer URLs at the same time and resolves to all responses. Takes MEMBERS_MS_MAX if one of
+ * Requests the list from these peer URLs concurrently, and resolves to all responses. Takes MEMBERS_MS_MAX if one of
  * them is silent.
  */
 export async function fetchMembersFromAny(

@@ -116,7 +116,7 @@ export class GrpcPeers implements PeerTransport {
     await Promise.all(this.#leaving);
   }
 
-  // ---- within ----
+  // ---- Private ----
 
   #link(peer: MemberId, urls: readonly string[]): PeerLink {
     const { clock, prng, observer, openChannel, excluded, reportDown } = this.#options;

@@ -6,24 +6,24 @@ import { THROTTLE_MS, THROTTLED_MESSAGES_MAX } from './limits.ts';
 export class LogThrottle {
   readonly #clock: Clock;
   /** When each was logged last. The oldest comes first. */
-  readonly #saidAt = new Map<string, number>();
+  readonly #loggedAt = new Map<string, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   /**
-   * Calls `say` unless this complaint was logged less than THROTTLE_MS ago. Beyond a number of different complaints,
-   * new ones are dropped: someone may be inventing them.
+   * Calls `log` unless this problem was logged less than THROTTLE_MS ago. Beyond THROTTLED_MESSAGES_MAX different
+   * problems, new ones are dropped, because a peer can cause any number of them.
    */
-  make(complaint: string, say: () => void): void {
+  make(problem: string, log: () => void): void {
     const now = this.#clock.now();
-    for (const [old, at] of this.#saidAt) {
+    for (const [old, at] of this.#loggedAt) {
       if (now - at < THROTTLE_MS) break;
-      this.#saidAt.delete(old);
+      this.#loggedAt.delete(old);
     }
-    if (this.#saidAt.has(complaint) || this.#saidAt.size >= THROTTLED_MESSAGES_MAX) return;
-    this.#saidAt.set(complaint, now);
-    say();
+    if (this.#loggedAt.has(problem) || this.#loggedAt.size >= THROTTLED_MESSAGES_MAX) return;
+    this.#loggedAt.set(problem, now);
+    log();
   }
 }

@@ -162,7 +162,7 @@ export class PeerLink {
     });
   }
 
-  // ---- within ----
+  // ---- Private ----
 
   #open(): void {
     const { identity, peer } = this.#options;
@@ -253,7 +253,7 @@ export class PeerLink {
       observer.disconnected(peer);
       logger.warn('lost the connection to a peer', fields);
     } else if (rejected) {
-      this.#logThrottle.make(`refused: ${text}`, () => logger.warn('a peer refuses to talk to this member', fields));
+      this.#logThrottle.make(`rejected: ${text}`, () => logger.warn('a peer refuses to talk to this member', fields));
     } else {
       this.#logThrottle.make(`unreachable: ${text}`, () => logger.warn('a peer cannot be reached', fields));
     }

@@ -43,7 +43,7 @@ export class StreamGuard {
     }
     const from = raftId(hello.from);
     const { identity } = this.#options;
-    // First, because an excluded member may look for others that were replaced: it must not take this for the reason.
+    // Checked first. An excluded member may also address a member that was replaced, and must get the real reason.
     if (hello.clusterId === identity.clusterId && !this.#isAdmitted(from, hello.emptyLog === true)) return false;
     const problem = helloProblem(hello, identity);
     if (problem !== undefined) {

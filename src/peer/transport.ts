@@ -64,7 +64,7 @@ export interface PeerReceiver {
    * down. Called with false when it is connected again, or no peer any more. Must not throw.
    */
   reportDown?(peer: MemberId, isDown: boolean): void;
-  /** Whether this member's log is empty. Peers are notified first. Must not throw. */
+  /** Whether this member's log is empty. It is sent in each hello. Must not throw. */
   hasEmptyLog?(): boolean;
   /**
    * Why that peer is excluded; undefined if it is not. The peer is notified. `emptyLog`: the peer's log is empty. Must

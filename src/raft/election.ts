@@ -43,7 +43,7 @@ export function giveUpOnLeader(state: RaftState): void {
   state.electionTimeout = electionTicks + ticksLeft;
 }
 
-/** Starts a campaign: asks the others whether they would vote. */
+/** Starts a campaign: requests pre-votes. */
 export function campaign(state: RaftState): void {
   if (state.standing.role === 'leader' || !state.promotable) return;
   state.standing = { role: 'preCandidate', votes: new Map([[state.id, true]]) };
@@ -57,7 +57,7 @@ export function campaign(state: RaftState): void {
 }
 
 /**
- * Begins an election in the next term. This member's own vote must be on disk first; then the others are asked
+ * Begins an election in the next term. This member's own vote must be on disk first; then the vote requests are sent
  * (outbox.ts).
  */
 export function standForElection(state: RaftState, transfer: boolean): void {

@@ -3,7 +3,7 @@
 export class EntriesLostError extends Error {
   override readonly name = 'EntriesLostError';
 
-  /** `acknowledged`: the last entry that the leader has heard to be on this member's disk. */
+  /** `acknowledged`: the last entry that the leader knows to be on this member's disk. */
   constructor(acknowledged: number, lastIndex: number) {
     super(`entry ${acknowledged} was acknowledged, and the log ends with entry ${lastIndex}`);
   }

@@ -26,7 +26,7 @@ export class Inflight {
   constructor(messagesMax: number, bytesMax: number) {
     assert(
       messagesMax > 0 && bytesMax > 0,
-      () => `a window must have room: ${messagesMax} messages, ${bytesMax} bytes`,
+      () => `a window must have capacity: ${messagesMax} messages, ${bytesMax} bytes`,
     );
     this.#messagesMax = messagesMax;
     this.#bytesMax = bytesMax;

@@ -27,7 +27,7 @@
 import { assert, InvariantError, present } from '../base/index.ts';
 import { checkedPosition, type Entry, entryBytes, type Position } from './entry.ts';
 
-interface WriteUnderWay {
+interface WriteInFlight {
   readonly number: number;
   lastIndex: number;
 }
@@ -41,7 +41,7 @@ export class Log {
   #commit: number;
   #applying: number;
   #applied: number;
-  #writes: WriteUnderWay[] = [];
+  #writes: WriteInFlight[] = [];
   #unstableBytes = 0;
   #unappliedBytes: number;
 

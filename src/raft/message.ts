@@ -85,12 +85,12 @@ export interface InstallSnapshot {
   readonly snapshot: SnapshotMark;
 }
 
-/** Tells the receiver to begin an election at once (3.10). */
+/** Makes the receiver begin an election at once (3.10). */
 export interface TimeoutNow {
   readonly kind: 'timeoutNow';
 }
 
-/** Asks the leader to transfer leadership to `target`. */
+/** Requests a leadership transfer to `target`. */
 export interface TransferLeadership {
   readonly kind: 'transferLeadership';
   readonly target: MemberId;
@@ -111,7 +111,7 @@ export interface Propose {
 /** The position of the first proposal, which the others follow, or why all were rejected. */
 export type LeaderVerdict =
   | { readonly kind: 'appended'; readonly index: number; readonly term: number }
-  | { readonly kind: 'refused'; readonly reason: Rejection };
+  | { readonly kind: 'rejected'; readonly reason: Rejection };
 
 export interface ProposeResponse {
   readonly kind: 'proposeResponse';
@@ -119,7 +119,7 @@ export interface ProposeResponse {
   readonly verdict: LeaderVerdict;
 }
 
-/** Asks the leader for a read index (6.4). */
+/** Requests a read index from the leader (6.4). */
 export interface ReadIndex {
   readonly kind: 'readIndex';
   readonly requestId: RequestId;

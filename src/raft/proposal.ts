@@ -20,7 +20,7 @@ export type ProposeResult = LeaderVerdict | { readonly kind: 'forwarded'; readon
 /** A learner may become a voter when it has this share of the leader's log. */
 const READY_FRACTION = 0.9;
 
-const rejected = (reason: Rejection): LeaderVerdict => ({ kind: 'refused', reason });
+const rejected = (reason: Rejection): LeaderVerdict => ({ kind: 'rejected', reason });
 
 /** Proposes on this member, whatever its role. A change of configuration must be alone. */
 export function propose(state: RaftState, proposals: readonly Proposal[]): ProposeResult {

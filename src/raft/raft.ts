@@ -144,7 +144,7 @@ export class Raft {
 
   /**
    * How many ticks in a row change nothing but the time, if nothing else comes: none unless this is a follower that
-   * hears from its leader and asks it for nothing.
+   * hears from its leader and has no request in flight.
    */
   get idleTicks(): number {
     const { electionElapsed, forwardedProposals, forwardedReads, leader, limits, standing } = this.#state;
@@ -193,7 +193,7 @@ export class Raft {
     return requestId;
   }
 
-  /** Asks `target` to lead (3.10). Ready.softState shows whether it does. */
+  /** Starts a leadership transfer to `target` (3.10). Ready.softState shows the result. */
   transferLeadership(target: MemberId): TransferResult {
     return transferLeadership(this.#state, target);
   }
@@ -347,7 +347,7 @@ export class Raft {
     };
   }
 
-  // ---- Within ----
+  // ---- Private ----
 
   #tickLeader(leadership: Leadership): void {
     const state = this.#state;

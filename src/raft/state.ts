@@ -41,7 +41,7 @@ export interface Leadership {
 export interface Transfer {
   readonly target: MemberId;
   elapsed: number;
-  /** Whether the target has been told to begin. */
+  /** Whether the target has been sent timeoutNow. */
   isTriggered: boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Leadership transfer (thesis 3.10). The leader stops accepting proposals, completes the target's log, and tells the
- * target to begin an election at once. If the target does not lead within an election timeout, the leader continues as
- * before.
+ * Leadership transfer (thesis 3.10). The leader stops accepting proposals, completes the target's log, and sends it
+ * timeoutNow, which makes it begin an election at once. If the target does not lead within an election timeout, the
+ * leader continues as before.
  *
  *     leader                    target
  *        | -- append ... ------>  |
@@ -35,7 +35,7 @@ export function beginTransfer(state: RaftState, leadership: Leadership, target: 
   return 'begun';
 }
 
-/** Tells the target to begin as soon as its log is complete. Called before each Ready. */
+/** Sends timeoutNow to the target as soon as its log is complete. Called before each Ready. */
 export function offerLeadership(state: RaftState, leadership: Leadership): void {
   const { transfer, progress } = leadership;
   if (transfer === undefined || transfer.isTriggered) return;

@@ -103,8 +103,8 @@ class AuthService {
   async addUser(request: Bytes, call: CallContext): Promise<Message> {
     const decoded = decodeMessage(pb.AuthUserAddRequest, request);
     const by = this.#options.callers.of(call);
-    // Checked before hashing, so that a user without the right to add users cannot keep the hashing thread busy. The
-    // machine checks again.
+    // Checked before hashing, so that a user without the permission to add users cannot keep the hashing thread busy.
+    // The machine checks again.
     this.#member.auth.checkAdmin(by);
     if (!decoded.name) throw new RequestError('userEmpty');
     checkLength(decoded.name);

@@ -117,7 +117,7 @@ export class TlsAcceptor {
     });
   }
 
-  /** Takes no more connections, and cuts off those whose handshake is not done. */
+  /** Takes no more connections, and closes those whose handshake is not done. */
   close(): void {
     this.#closed = true;
     for (const { socket } of this.#waiting.values()) socket.destroy();

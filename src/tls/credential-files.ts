@@ -32,7 +32,7 @@ export class CredentialError extends Error {
   override readonly name = 'CredentialError';
 }
 
-/** The system has not given the content of a file. It may do so later, although the file stays the same. */
+/** A file could not be read. A later attempt may succeed, even if the file does not change. */
 export class UnreadFileError extends CredentialError {}
 
 export interface Credential {

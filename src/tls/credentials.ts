@@ -55,7 +55,7 @@ export interface CurrentCredentials {
   readonly revocations: Revocations;
 }
 
-/** When a file ends to be valid, in milliseconds since 1970. */
+/** When a file expires, in milliseconds since 1970. */
 export interface FileEnd extends FlagFile {
   readonly at: number;
 }
@@ -114,7 +114,7 @@ export class Credentials {
     return this.current.revocations.problem(certificate, clock.wall(), needsCurrentLists === true);
   }
 
-  /** The current files that have an end of their validity. */
+  /** The current files that expire. */
   ends(): readonly FileEnd[] {
     const { cert, revoked } = this.#options.files;
     const { options, revocations } = this.current;

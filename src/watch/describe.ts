@@ -21,7 +21,7 @@ export interface WatcherDescription {
 /** A replica that copies the history of this member by a watch. */
 export interface ReplicaDescription {
   /** What the replica reports about itself. */
-  readonly introduction: string;
+  readonly description: string;
   readonly peer: string;
   /** It was sent everything up to here. */
   readonly revision: number;
@@ -103,10 +103,10 @@ export function describeReplicas(
   for (const stream of streams) {
     if (found.length === limit) break;
     const [watcher] = stream.watchers();
-    const { peer, replica: introduction = '' } = stream.reader;
+    const { peer, replica: description = '' } = stream.reader;
     if (watcher === undefined) continue;
     const { revisionsBehind } = describeWatcher(states, watcher, 0);
-    found.push({ introduction, peer, revision: states.rev - revisionsBehind });
+    found.push({ description, peer, revision: states.rev - revisionsBehind });
   }
   return found;
 }

@@ -22,7 +22,7 @@ test.each([
 });
 
 test.each(['', '5', 's', '5x', '5 s', '1h30', '--5s', '5s-', '1d', 'abc', '.s', '1..5s', '3000000h'])(
-  'refuses %j',
+  'rejects %j',
   (text) => {
     expect(parseDuration(text)).toBeUndefined();
   },

@@ -1,11 +1,11 @@
-/** The set of ranges, against a twin that asks every key. */
+/** The set of ranges, against a twin that checks every key. */
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { inRange, KEY_INFINITY, type KeyRange, type KeysInOrder, RangeSet } from '../../src/base/index.ts';
 import { keysInOrder } from '../support/lease-book.ts';
 
-/** Every key of at most two of these characters; ranges begin and end at keys, so no key between tells more. */
+/** Every key of at most two of these characters; ranges begin and end at keys, so keys between them add nothing. */
 const LETTERS = ['\0', 'a', 'b', '\xff'];
 const KEYS = LETTERS.flatMap((first) => [first, ...LETTERS.map((second) => first + second)]);
 /** All there is between the ends of ranges: the keys, and what comes right after each. */
@@ -19,11 +19,11 @@ const range: fc.Arbitrary<KeyRange> = fc.record({
 
 test('a range is in the set if each of its keys is in one of the ranges', () => {
   fc.assert(
-    fc.property(fc.array(range, { maxLength: 6 }), range, (granted, asked) => {
+    fc.property(fc.array(range, { maxLength: 6 }), range, (granted, wanted) => {
       const isKeyGranted = (one: string): boolean => granted.some((grant) => inRange(grant, one));
-      const keys = UNIVERSE.filter((one) => inRange(asked, one));
-      const expected = keys.length === 0 ? isKeyGranted(asked.key) : keys.every(isKeyGranted);
-      expect(new RangeSet(granted).contains(asked)).toBe(expected);
+      const keys = UNIVERSE.filter((one) => inRange(wanted, one));
+      const expected = keys.length === 0 ? isKeyGranted(wanted.key) : keys.every(isKeyGranted);
+      expect(new RangeSet(granted).contains(wanted)).toBe(expected);
     }),
     { seed: 41, numRuns: 3000 },
   );
@@ -58,10 +58,10 @@ test('only an unbounded range contains an unbounded range', () => {
 
 test('a list of keys is in the set if each key is; one range is looked up once', () => {
   fc.assert(
-    fc.property(fc.array(range, { maxLength: 6 }), fc.array(fc.constantFrom(...UNIVERSE)), (granted, asked) => {
+    fc.property(fc.array(range, { maxLength: 6 }), fc.array(fc.constantFrom(...UNIVERSE)), (granted, wanted) => {
       const set = new RangeSet(granted);
-      const expected = asked.every((one) => set.contains({ key: one, end: undefined }));
-      expect(set.containsAll(keysInOrder(asked))).toBe(expected);
+      const expected = wanted.every((one) => set.contains({ key: one, end: undefined }));
+      expect(set.containsAll(keysInOrder(wanted))).toBe(expected);
     }),
     { seed: 42, numRuns: 3000 },
   );

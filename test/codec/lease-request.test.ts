@@ -56,8 +56,10 @@ test('keepalives and their responses are those of etcd’s protocol', () => {
   const header = fc.record({ clusterId: uint64, memberId: uint64, revision: count, term: count });
   fc.assert(
     fc.property(id, ttl, header, (some, seconds, head) => {
-      const asked = pb.LeaseKeepAliveRequest.encode(pb.LeaseKeepAliveRequest.fromObject({ ID: `${some}` })).finish();
-      expect(decodeLeaseKeepAlive(asked)).toBe(some);
+      const requested = pb.LeaseKeepAliveRequest.encode(
+        pb.LeaseKeepAliveRequest.fromObject({ ID: `${some}` }),
+      ).finish();
+      expect(decodeLeaseKeepAlive(requested)).toBe(some);
       expect(decodeLeaseKeepAlive(encodeLeaseKeepAlive(some))).toBe(some);
       const response = pb.LeaseKeepAliveResponse.decode(encodeLeaseResponse(head, some, seconds));
       const said = pb.LeaseKeepAliveResponse.toObject(response, { longs: String, defaults: true });
@@ -106,7 +108,7 @@ test('requests between members and their responses survive encoding and decoding
     watchers: number,
     slowWatchers: number,
     delays: fc.array(fc.nat(), { maxLength: 5 }),
-    replicas: fc.array(fc.record({ introduction: fc.string(), revision: fc.nat() }), { maxLength: 3 }),
+    replicas: fc.array(fc.record({ description: fc.string(), revision: fc.nat() }), { maxLength: 3 }),
   });
   const hash = fc.record({ hash: fc.nat(2 ** 32 - 1), compactRevision: fc.integer({ min: -1 }) });
   const storeHash = fc.oneof(hash, fc.constant('hashing' as const), fc.constant(undefined));
@@ -118,12 +120,12 @@ test('requests between members and their responses survive encoding and decoding
     fc.constant<PeerResponse>({ kind: 'rejected' }),
   );
   fc.assert(
-    fc.property(request, response, (asked, answered) => {
+    fc.property(request, response, (requested, responded) => {
       const hello = { clusterId: 1n, from: 2n, to: 3n, protocol: 1 };
-      const sent = decodeAddressedRequest(encodeAddressedRequest({ hello, body: encodePeerRequest(asked) }));
+      const sent = decodeAddressedRequest(encodeAddressedRequest({ hello, body: encodePeerRequest(requested) }));
       expect(sent.hello).toEqual(hello);
-      expect(decodePeerRequest(sent.body)).toEqual(asked);
-      expect(decodePeerResponse(encodePeerResponse(answered))).toEqual(answered);
+      expect(decodePeerRequest(sent.body)).toEqual(requested);
+      expect(decodePeerResponse(encodePeerResponse(responded))).toEqual(responded);
     }),
     { seed: 52, numRuns: 300 },
   );

@@ -87,7 +87,7 @@ const body: fc.Arbitrary<MessageBody> = fc.oneof(
     verdict: fc.oneof(
       fc.record({ kind: fc.constant('appended' as const), index: number, term: number }),
       fc.record({
-        kind: fc.constant('refused' as const),
+        kind: fc.constant('rejected' as const),
         reason: fc.constantFrom('noLeader' as const, 'changePending' as const),
       }),
     ),
@@ -133,7 +133,7 @@ test('the bytes are a RaftMessage of the protocol file', () => {
   );
 });
 
-const readOrRefused = (bytes: Uint8Array): void => {
+const readOrRejected = (bytes: Uint8Array): void => {
   try {
     decodeRaftMessage(bytes);
   } catch (error) {
@@ -142,11 +142,11 @@ const readOrRefused = (bytes: Uint8Array): void => {
 };
 
 test('garbage and cut messages are rejected, or read as a message', () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), readOrRefused), { seed: 9, numRuns: 3000 });
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), readOrRejected), { seed: 9, numRuns: 3000 });
   fc.assert(
     fc.property(message, fc.nat(), (sent, cut) => {
       const bytes = encodeRaftMessage(sent);
-      readOrRefused(bytes.subarray(0, cut % (bytes.length + 1)));
+      readOrRejected(bytes.subarray(0, cut % (bytes.length + 1)));
     }),
     { seed: 10, numRuns: 2000 },
   );

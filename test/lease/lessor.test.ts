@@ -184,7 +184,7 @@ test('a checkpoint is taken back before the lease is renewed', () => {
   expect(world.renew(7n)).toBe('written');
   world.leases.checkpoint(7n, 0);
   expect(world.renew(7n)).toBe('written');
-  world.lessor.takenBack(7n);
+  world.lessor.checkpointCleared(7n);
   expect(world.renew(7n)).toBe(3600);
   world.changeLeader();
   expect(world.lessor.remainingMs(7n, world.now)).toBe(HOUR + ELECTION_MS);
@@ -334,7 +334,7 @@ test('no lease ends early, whichever member leads and however long leaders are p
           let renewed = world.renew(one.id);
           if (renewed === 'written') {
             world.leases.checkpoint(one.id, 0);
-            world.lessor.takenBack(one.id);
+            world.lessor.checkpointCleared(one.id);
             renewed = world.renew(one.id);
           }
           if (typeof renewed === 'number') promise(one.id);

@@ -69,7 +69,7 @@ const error = (machine: Machine, request: MachineRequest): string | undefined =>
 };
 const alarmsOf = (machine: Machine, request: AlarmRequest): readonly unknown[] => {
   const applied = machine.apply(request);
-  if (!applied.ok || applied.result.kind !== 'alarm') throw new Error('not answered with alarms');
+  if (!applied.ok || applied.result.kind !== 'alarm') throw new Error('the result has no alarms');
   return applied.result.alarms;
 };
 

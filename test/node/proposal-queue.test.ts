@@ -17,12 +17,12 @@ class Leader {
   hasRoom = true;
 
   propose(proposals: readonly Bytes[]): ReturnType<ProposalQueueOptions['raft']['propose']> {
-    if (!this.hasRoom) return { kind: 'refused', reason: 'tooManyUncommitted' };
+    if (!this.hasRoom) return { kind: 'rejected', reason: 'tooManyUncommitted' };
     this.taken.push(...proposals);
     return { kind: 'appended', index: this.taken.length - proposals.length + 1, term: 1 };
   }
   proposeConfigurationChange(): ReturnType<ProposalQueueOptions['raft']['proposeConfigurationChange']> {
-    return { kind: 'refused', reason: 'tooManyUncommitted' };
+    return { kind: 'rejected', reason: 'tooManyUncommitted' };
   }
 }
 

@@ -354,10 +354,10 @@ test('a large message that waits for credit gets it', async () => {
   const [, port] = await world.serve('2', inbox);
   const one = memberOne([port], new SteppedClock());
   await world.until(() => events.includes('active 2'));
-  const asked = roundTrips;
+  const roundTripsBefore = roundTrips;
   one.send([append('1', '2', 1, BULK_UNACKED_BYTES_MAX / 8)]);
   await world.until(() => inbox.messages.length === 1);
-  expect(roundTrips).toBe(asked);
+  expect(roundTrips).toBe(roundTripsBefore);
   one.send([append('1', '2', 2, BULK_UNACKED_BYTES_MAX - 1000)]);
   await world.until(() => inbox.messages.length === 2);
 });
@@ -366,14 +366,14 @@ test('few of a thousand small frames are acknowledged', async () => {
   const [, port] = await world.serve('2', inbox);
   const one = memberOne([port], new SteppedClock());
   await world.until(() => events.includes('active 2'));
-  const asked = roundTrips;
+  const roundTripsBefore = roundTrips;
   for (let i = 0; i < 1000; i++) {
     one.send([append('1', '2', i, 1000)]);
     await world.until(() => inbox.messages.length > i);
   }
   const used = 1000 * 1200;
-  expect(roundTrips - asked).toBeGreaterThanOrEqual(1);
-  expect(roundTrips - asked).toBeLessThanOrEqual(used / (ACK_REQUEST_SHARE * BULK_UNACKED_BYTES_MAX));
+  expect(roundTrips - roundTripsBefore).toBeGreaterThanOrEqual(1);
+  expect(roundTrips - roundTripsBefore).toBeLessThanOrEqual(used / (ACK_REQUEST_SHARE * BULK_UNACKED_BYTES_MAX));
 });
 
 test('urgent messages of an event-loop iteration go first', async () => {

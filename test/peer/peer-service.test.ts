@@ -273,7 +273,7 @@ describe('a snapshot', () => {
 });
 
 describe('the state for a member that has lost its own', () => {
-  async function ask(state: TestSnapshot): Promise<AsyncGenerator<Uint8Array>> {
+  async function requestState(state: TestSnapshot): Promise<AsyncGenerator<Uint8Array>> {
     const [, own] = await world.serve('2', inbox, { clock, state });
     return fetchState(channelOpener(world.clock)(`http://127.0.0.1:${own}`), HELLO, world.clock);
   }
@@ -286,7 +286,7 @@ describe('the state for a member that has lost its own', () => {
 
   test('is given up if that member stops reading', async () => {
     const state = new TestSnapshot(Number.POSITIVE_INFINITY, SNAPSHOT_CHUNK_BYTES_MAX);
-    const chunks = await ask(state);
+    const chunks = await requestState(state);
     await chunks.next();
     await world.until(() => {
       clock.advance(SNAPSHOT_STALLED_MS_MAX);
@@ -299,6 +299,6 @@ describe('the state for a member that has lost its own', () => {
   test('may take long while chunks move', async () => {
     const state = new TestSnapshot(4);
     state.onChunk = () => clock.advance(SNAPSHOT_STALLED_MS_MAX - 1);
-    expect(await count(await ask(state))).toBe(4 * state.chunkBytes);
+    expect(await count(await requestState(state))).toBe(4 * state.chunkBytes);
   });
 });

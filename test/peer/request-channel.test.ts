@@ -30,7 +30,7 @@ test('a connection that has used all stream ids is replaced', async () => {
     });
   });
   fixture.atEnd(() => line.close());
-  const bodies = Array.from({ length: 5 }, (_, i) => `question ${i}`);
+  const bodies = Array.from({ length: 5 }, (_, i) => `request ${i}`);
   const responses = await Promise.all(bodies.map((body) => line.request('http://n2', bytes(body))));
   expect(responses.map(text)).toEqual(bodies);
   expect(opened).toBe(3);

@@ -1,4 +1,4 @@
-/** Members that speak TLS with one another, and those that they do not speak with. */
+/** Mutual TLS between members: which certificates are accepted, and which are rejected. */
 
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -32,17 +32,17 @@ afterEach(async () => {
 
 const ANY: AllowedNames = { commonNames: [], hostnames: [] };
 
-/** With a certificate of `issuer`, believing in `believed`, or in the CA of all. */
+/** Credentials with a certificate from `issuer` that trust the CA `trusted`. Both default to the common CA. */
 async function credentialsOf(
   commonName: string,
   issuer?: Authority,
   hosts = HOSTS,
-  believed?: Authority,
+  trusted?: Authority,
 ): Promise<Credentials> {
   const files = new CertificateFiles(join(directory, String(number++)));
   const ca = await authority();
   const pair = files.writePair(await (issuer ?? ca).issue({ commonName, hosts }));
-  const trustedCas = files.write('ca', (believed ?? ca).cert);
+  const trustedCas = files.write('ca', (trusted ?? ca).cert);
   const logger = new MemoryLogger();
   return new Credentials({
     purpose: 'test',
@@ -61,7 +61,7 @@ async function opener(commonName: string, issuer?: Authority, allowed = ANY): Pr
   });
 }
 
-/** Member 2, which lets in who has a certificate. Its URL. */
+/** Starts member 2, which requires client certificates. Returns its URL. */
 async function serve(allowed = ANY, own?: Credentials): Promise<string> {
   const tls = {
     credentials: own ?? (await credentialsOf('two')),
@@ -94,7 +94,7 @@ test('members that trust only their issuing CA connect', async () => {
   const credentials = await credentialsOf('one', issuer, HOSTS, issuer);
   const openChannel = channelOpener(new RealClock(), { credentials, allowed: ANY, verifies: true });
   expect(await fetchMembers([url], openChannel)).toEqual({ clusterId: CLUSTER_ID, members: [] });
-  // A certificate that the CA above has signed is rejected at either end.
+  // A certificate from the parent CA is rejected at either end.
   await expect(fetchMembers([url], await opener('three'))).rejects.toThrow('no member told');
   const other = await credentialsOf('four', undefined, HOSTS, issuer);
   await expect(
@@ -103,11 +103,11 @@ test('members that trust only their issuing CA connect', async () => {
 });
 
 test.each([
-  ['of another authority', true, ANY, /is not good: /],
+  ['from another CA', true, ANY, /is not good: /],
   ['with a name that is not allowed', false, { commonNames: ['three'], hostnames: [] }, /common name "one"/],
   ['with a host that is not allowed', false, { commonNames: [], hostnames: ['a.example'] }, /none of the host names/],
 ])(
-  'a member with a certificate %s is rejected, told of, and disturbs nobody',
+  'a member with a certificate %s is rejected and reported, and other members still connect',
   async (_, isForeign, allowed, problem) => {
     const url = await serve(allowed);
     const foreign = isForeign ? await Authority.make('another CA') : undefined;
@@ -130,15 +130,15 @@ test.each([
 );
 
 test.each([
-  ['of another authority', true, ANY],
+  ['from another CA', true, ANY],
   ['that is not allowed', false, { commonNames: ['three'], hostnames: [] }],
-])('a member does not speak with one whose certificate is one %s', async (_, isForeign, allowed) => {
+])('a member rejects a server certificate %s', async (_, isForeign, allowed) => {
   const url = await serve();
-  const files = new CertificateFiles(join(directory, 'believer'));
-  const believed = isForeign ? await Authority.make('another CA') : await authority();
+  const files = new CertificateFiles(join(directory, 'dialer'));
+  const trusted = isForeign ? await Authority.make('another CA') : await authority();
   const credentials = new Credentials({
     purpose: 'test',
-    files: { trustedCas: files.write('ca', believed.cert) },
+    files: { trustedCas: files.write('ca', trusted.cert) },
     protocol: PROTOCOL,
     clock: new RealClock(),
     logger: new MemoryLogger(),

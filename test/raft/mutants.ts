@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { RaftCode } from '../support/raft-cluster.ts';
-import { retold } from './trace.ts';
+import { replayed } from './trace.ts';
 import { walk } from './walk.ts';
 
 export const STEPS = 3000;
@@ -57,7 +57,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     42,
     'ask-before-persist',
-    'a candidate asks for votes before its term, vote and log are on disk',
+    'a candidate requests votes before its term, vote and log are on disk',
     'election.ts',
     "state.sendOncePersisted(id, { kind: 'requestVote', lastIndex",
     "state.send(id, { kind: 'requestVote', lastIndex",
@@ -114,7 +114,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     2,
     'vote-twice',
-    'a vote is given to whoever asks',
+    'a vote is given to every candidate',
     'election.ts',
     'const isFree = state.vote === from || (state.vote === undefined && state.leader === undefined);',
     'const isFree = true;',
@@ -179,7 +179,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     4,
     'heartbeat-commits-all',
-    'heartbeats tell the commit index to members that may not have the log so far',
+    'heartbeats send the commit index to members that may not have the log so far',
     'replication.ts',
     'const commit = Math.min(progress.match, state.log.commit);',
     'const commit = state.log.commit;',
@@ -293,7 +293,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     4,
     'read-joins-round',
-    'a read joins the round under way, which began before it',
+    'a read joins the round in flight, which began before it',
     'read-index.ts',
     'this.#waiting.push(read);',
     '(this.#begun.at(-1)?.reads as WaitingRead[] ?? this.#waiting).push(read);',
@@ -311,7 +311,7 @@ export const MUTANTS: readonly Mutant[] = [
 const TRACES = new URL('./testdata/', import.meta.url);
 const SRC = fileURLToPath(new URL('../../src', import.meta.url));
 
-/** A copy of the code with the mutant in it, in a folder of its own that `remove` takes away. */
+/** A copy of the code with the mutant in it, in a folder of its own that `remove` deletes. */
 export async function plant(one: Omit<Mutant, 'foundBy'>): Promise<{ code: RaftCode; remove: () => void }> {
   const folder = mkdtempSync(join(tmpdir(), 'watchraft-mutant-'));
   const remove = () => rmSync(folder, { recursive: true });
@@ -339,10 +339,10 @@ export function findIn(code: RaftCode, by: number | string): string | undefined 
       return undefined;
     }
     const document = readFileSync(new URL(by, TRACES), 'utf8');
-    const told = retold(document, code).split('\n');
+    const actual = replayed(document, code).split('\n');
     const wanted = document.split('\n');
-    const at = wanted.findIndex((line, i) => line !== told[i]);
-    return at < 0 ? undefined : `line ${at + 1} reads: ${told[at]?.trim()}`;
+    const at = wanted.findIndex((line, i) => line !== actual[i]);
+    return at < 0 ? undefined : `line ${at + 1} reads: ${actual[at]?.trim()}`;
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }

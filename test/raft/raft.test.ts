@@ -82,7 +82,7 @@ test('a follower says how many ticks may pass before one of them matters', () =>
   deliver(raft, '2', { kind: 'heartbeat', commit: 0, round: 0 });
   expect(raft.idleTicks).toBe(idleTicks);
   raft.readIndex();
-  expect(raft.idleTicks, 'the question may time out').toBe(0);
+  expect(raft.idleTicks, 'the request may time out').toBe(0);
 });
 
 test('a single voter leads, and commits what is on its disk', () => {
@@ -105,10 +105,10 @@ test('proposals beyond the uncommitted limit are rejected until something is com
   const large = bytesOf('.'.repeat(1000));
   expect(raft.propose([large]).kind).toBe('appended');
   settle(raft);
-  expect(raft.propose([bytesOf('x')])).toEqual({ kind: 'refused', reason: 'tooManyUncommitted' });
+  expect(raft.propose([bytesOf('x')])).toEqual({ kind: 'rejected', reason: 'tooManyUncommitted' });
   deliver(raft, '2', { kind: 'appendEntriesAccepted', index: 3 });
   expect(raft.propose([bytesOf('x'), bytesOf('y')]).kind).toBe('appended');
-  expect(raft.propose([bytesOf('z')]).kind).toBe('refused');
+  expect(raft.propose([bytesOf('z')]).kind).toBe('rejected');
 });
 
 test('append messages are bounded in bytes, and the window in messages', () => {
@@ -128,7 +128,7 @@ test('the window is bounded in bytes too', () => {
 
 test('reads beyond the limit are rejected; one acknowledged heartbeat serves all that wait', () => {
   const raft = leader({ readsWaitingMax: 3 });
-  const tickets = [raft.readIndex(), raft.readIndex(), raft.readIndex()];
+  const requestIds = [raft.readIndex(), raft.readIndex(), raft.readIndex()];
   expect(raft.readIndex()).toBeUndefined();
   const heartbeats = ofKind(settle(raft), 'heartbeat');
   expect(heartbeats.map(({ to, round }) => [to, round])).toEqual([
@@ -136,7 +136,7 @@ test('reads beyond the limit are rejected; one acknowledged heartbeat serves all
     ['3', 1],
   ]);
   raft.step({ kind: 'heartbeatResponse', round: 1, from: '3', to: '1', term: raft.term });
-  expect(raft.ready().reads).toEqual(tickets.map((requestId) => ({ requestId, index: 2 })));
+  expect(raft.ready().reads).toEqual(requestIds.map((requestId) => ({ requestId, index: 2 })));
 });
 
 test('forwarded reads and proposals are bounded, and given up without a response', () => {
@@ -145,7 +145,7 @@ test('forwarded reads and proposals are bounded, and given up without a response
   expect(raft.readIndex()).toBeUndefined();
   const proposal = raft.propose([bytesOf('x')]);
   expect(proposal.kind).toBe('forwarded');
-  expect(raft.propose([bytesOf('y')])).toEqual({ kind: 'refused', reason: 'tooManyForwarded' });
+  expect(raft.propose([bytesOf('y')])).toEqual({ kind: 'rejected', reason: 'tooManyForwarded' });
   settle(raft);
   for (let i = 0; i < 10; i++) {
     raft.tick();
@@ -177,7 +177,7 @@ test('a member that is not the leader rejects forwarded proposals definitely', (
     proposals: [{ kind: 'normal', data: bytesOf('x') }],
   });
   expect(ofKind(sent, 'proposeResponse')).toMatchObject([
-    { to: '3', requestId: 9, verdict: { kind: 'refused', reason: 'noLeader' } },
+    { to: '3', requestId: 9, verdict: { kind: 'rejected', reason: 'noLeader' } },
   ]);
 });
 

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { retold } from './trace.ts';
+import { replayed } from './trace.ts';
 
 const FOLDER = new URL('./testdata/', import.meta.url);
 const REWRITE = process.env['RAFT_REWRITE'] === '1';
@@ -12,7 +12,7 @@ const REWRITE = process.env['RAFT_REWRITE'] === '1';
 test.each(readdirSync(FOLDER).sort())('%s', (name) => {
   const path = new URL(name, FOLDER);
   const document = readFileSync(path, 'utf8');
-  const notified = retold(document);
+  const notified = replayed(document);
   if (REWRITE) writeFileSync(path, notified);
   else expect(notified).toBe(document);
 });

@@ -166,11 +166,11 @@ class Trace {
       case 'propose': {
         const result = member.running.propose(rest.map(bytesOf));
         this.#checker.noteProposed(member, rest, result);
-        return this.#answer(id, result);
+        return this.#report(id, result);
       }
       case 'read': {
         const requestId = member.running.readIndex();
-        if (requestId === undefined) this.#lines.push(`${id}: read refused`);
+        if (requestId === undefined) this.#lines.push(`${id}: read rejected`);
         else this.#checker.noteRead(member, requestId);
         return;
       }
@@ -179,18 +179,18 @@ class Trace {
         return;
       case 'change':
       case 'enterJoint':
-        return this.#answer(
+        return this.#report(
           id,
           member.running.proposeConfigurationChange({ kind: name, changes: rest.map(changeOf) }, bytesOf('')),
         );
       case 'leaveJoint':
-        return this.#answer(id, member.running.proposeConfigurationChange({ kind: name }, bytesOf('')));
+        return this.#report(id, member.running.proposeConfigurationChange({ kind: name }, bytesOf('')));
       default:
         throw new Error(`no such command: ${name}`);
     }
   }
 
-  #answer(id: string, result: raft.ProposeResult): void {
+  #report(id: string, result: raft.ProposeResult): void {
     this.#lines.push(`${id}: ${result.kind === 'forwarded' ? 'forwarded' : describeVerdict(result)}`);
   }
 
@@ -270,7 +270,7 @@ function changeOf(word: string): raft.MemberChange {
 }
 
 /** The document with everything that came of its commands put in place of what was there. */
-export function retold(document: string, code: RaftCode = raft): string {
+export function replayed(document: string, code: RaftCode = raft): string {
   const trace = new Trace(code);
   const lines: string[] = [];
   for (const line of document.split('\n')) {

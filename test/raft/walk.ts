@@ -97,7 +97,7 @@ class Walk {
       steps,
       commit: this.#checker.commitMax,
       term: Math.max(...status.map(({ term }) => term)),
-      reads: this.#checker.readsAnswered,
+      reads: this.#checker.readsServed,
     };
   }
 

@@ -9,7 +9,7 @@ async function add(url: string): Promise<readonly string[]> {
   const method = new Map(clusterMethods(member)).get('/etcdserverpb.Cluster/MemberAdd');
   if (method?.kind !== 'unary') throw new Error('MemberAdd is no unary method');
   await method.handler(pb.MemberAddRequest.encode({ peerURLs: [url], isLearner: true }).finish(), new FakeCall());
-  return member.asked;
+  return member.calls;
 }
 
 const URLS = ['http://host:80', 'https://[::1]:443/', 'unix:///run/n2.sock', 'unixs://n2.sock', 'unix://n2:2380'];

@@ -85,8 +85,8 @@ function setUp(token?: string) {
     holdOn: (until: Promise<void> | undefined) => {
       hold = until;
     },
-    settle: async (turns = 20) => {
-      for (let i = 0; i < turns; i++) {
+    settle: async (iterations = 20) => {
+      for (let i = 0; i < iterations; i++) {
         clock.advance(1);
         await tick();
       }

@@ -1,6 +1,6 @@
 /** Locks and elections with a real store. Calls run until nothing changes any more; no time passes. */
 
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NOBODY } from '../../src/auth/index.ts';
 import { bytesOf, RequestError, SeededPrng } from '../../src/base/index.ts';
@@ -56,7 +56,7 @@ afterEach(() => {
 /** A call in flight: what came of it, if anything yet. */
 interface Waiting<T> {
   readonly call: FakeCall;
-  answer?: T;
+  response?: T;
   error?: string;
 }
 
@@ -77,7 +77,7 @@ function begin<Q, A>(
   const waiting: Waiting<A> = { call: newCall() };
   void (async () => {
     try {
-      waiting.answer = response.decode(
+      waiting.response = response.decode(
         joined(await handler(request.encode(request.fromObject(fields)).finish(), waiting.call)),
       );
     } catch (error) {
@@ -90,7 +90,7 @@ function begin<Q, A>(
 /** Lets everything run that can, and the loops of the store meanwhile. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) {
-    await turn();
+    await nextIteration();
     member.clock.advance(100);
   }
 }
@@ -123,7 +123,7 @@ const leaderOf = (name: string): Waiting<v3electionpb.LeaderResponse> =>
   });
 
 const text = (bytes: Uint8Array | null | undefined): string => Buffer.from(bytes ?? []).toString('latin1');
-const heldBy = (waiting: Waiting<v3lockpb.LockResponse>): string => text(waiting.answer?.key);
+const heldBy = (waiting: Waiting<v3lockpb.LockResponse>): string => text(waiting.response?.key);
 
 async function keys(): Promise<string[]> {
   const result = await member.range(rangeOperation('\0', '\u0100', { serializable: true, keysOnly: true }));
@@ -195,7 +195,7 @@ test('a waiting client whose lease ends is notified at once, and the others keep
   await member.leases.revoke(2n, NOBODY);
   await settle();
   expect(dead.error).toBe('mutex: session is expired');
-  expect(behind).not.toHaveProperty('answer');
+  expect(behind).not.toHaveProperty('response');
   unlock('n/1');
   await settle();
   expect(heldBy(behind)).toBe('n/3');
@@ -238,8 +238,8 @@ test('the oldest candidate leads, changes its value and resigns', async () => {
   await settle();
   const second = campaign('e', 2, 'two');
   await settle();
-  expect(second).not.toHaveProperty('answer');
-  const leader = { ...first.answer?.leader };
+  expect(second).not.toHaveProperty('response');
+  const leader = { ...first.response?.leader };
   expect({ ...leader, name: text(leader.name), key: text(leader.key), rev: Number(leader.rev) }).toMatchObject({
     name: 'e',
     key: 'e/1',
@@ -249,10 +249,10 @@ test('the oldest candidate leads, changes its value and resigns', async () => {
   await settle();
   const seen = leaderOf('e');
   await settle();
-  expect(text(seen.answer?.kv?.value)).toBe('uno');
+  expect(text(seen.response?.kv?.value)).toBe('uno');
   resign(leader);
   await settle();
-  expect(text(second.answer?.leader?.key)).toBe('e/2');
+  expect(text(second.response?.leader?.key)).toBe('e/2');
   const late = proclaim(leader, 'still me');
   await settle();
   expect(late.error).toBe('election: not leader');
@@ -264,16 +264,16 @@ test('a candidate that campaigns again changes its value', async () => {
   const again = campaign('e', 1, 'another');
   const seen = leaderOf('e');
   await settle();
-  expect(again.answer).toBeDefined();
+  expect(again.response).toBeDefined();
   await settle();
-  expect([text(seen.answer?.kv?.value), await keys()]).toEqual(['one', ['e/1']]);
+  expect([text(seen.response?.kv?.value), await keys()]).toEqual(['one', ['e/1']]);
   const now = leaderOf('e');
   await settle();
-  expect(text(now.answer?.kv?.value)).toBe('another');
+  expect(text(now.response?.kv?.value)).toBe('another');
 });
 
 /** Follows an election; what it has received, each as 'key value'. */
-function observe(name: string): { readonly call: FakeCall; readonly stream: FakeDuplexStream; told(): string[] } {
+function observe(name: string): { readonly call: FakeCall; readonly stream: FakeDuplexStream; received(): string[] } {
   const method = methods.get('/v3electionpb.Election/Observe');
   if (method?.kind !== 'serverStream') throw new Error('Observe is no stream');
   const [stream, call] = [new FakeDuplexStream(), newCall()];
@@ -283,19 +283,19 @@ function observe(name: string): { readonly call: FakeCall; readonly stream: Fake
     const { kv } = v3electionpb.LeaderResponse.decode(bytes);
     return `${text(kv?.key)} ${text(kv?.value)}`;
   };
-  return { call, stream, told: () => stream.written.map(line) };
+  return { call, stream, received: () => stream.written.map(line) };
 }
 
 test('an observer gets every leader with its values', async () => {
   const observed = observe('e');
   await settle();
-  expect(observed.told()).toEqual([]);
+  expect(observed.received()).toEqual([]);
   const first = campaign('e', 1, 'one');
   await settle();
   campaign('e', 2, 'two');
   await settle();
-  expect(observed.told()).toEqual(['e/1 one']);
-  proclaim({ ...first.answer?.leader }, 'uno');
+  expect(observed.received()).toEqual(['e/1 one']);
+  proclaim({ ...first.response?.leader }, 'uno');
   await settle();
   await member.leases.revoke(1n, NOBODY);
   await settle();
@@ -303,7 +303,7 @@ test('an observer gets every leader with its values', async () => {
   await settle();
   campaign('e', 3, 'three');
   await settle();
-  expect(observed.told()).toEqual(['e/1 one', 'e/1 uno', 'e/2 two', 'e/3 three']);
+  expect(observed.received()).toEqual(['e/1 one', 'e/1 uno', 'e/2 two', 'e/3 three']);
   expect(member.watchable.gauges.watchers, 'however many changes it has seen').toBe(1);
   observed.call.cancel();
   await settle();
@@ -314,7 +314,7 @@ test('an observer that starts late gets the current leader', async () => {
   await settle();
   const observed = observe('e');
   await settle();
-  expect(observed.told()).toEqual(['e/1 one']);
+  expect(observed.received()).toEqual(['e/1 one']);
   observed.call.cancel();
   await settle();
 });
@@ -325,13 +325,13 @@ test('an observer that does not read gets the newest value later', async () => {
   const first = campaign('e', 1, '0');
   await settle();
   for (const value of ['1', '2', '3']) {
-    proclaim({ ...first.answer?.leader }, value);
+    proclaim({ ...first.response?.leader }, value);
     await settle();
   }
-  expect(observed.told()).toEqual(['e/1 0']);
+  expect(observed.received()).toEqual(['e/1 0']);
   observed.stream.read(10);
   await settle();
-  expect(observed.told()).toEqual(['e/1 0', 'e/1 3']);
+  expect(observed.received()).toEqual(['e/1 0', 'e/1 3']);
   observed.call.cancel();
   await settle();
 });
@@ -365,10 +365,10 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])('there is at most one holder at any time, in
     }
     if (chance(3) > 0) await settle();
     const there = new Set(await keys());
-    const holders = alive.filter((waiting) => waiting.answer !== undefined && there.has(heldBy(waiting)));
+    const holders = alive.filter((waiting) => waiting.response !== undefined && there.has(heldBy(waiting)));
     expect(holders.length, `after step ${step}`).toBeLessThanOrEqual(1);
     for (const waiting of alive) {
-      if (waiting.answer === undefined || counted.has(waiting)) continue;
+      if (waiting.response === undefined || counted.has(waiting)) continue;
       counted.add(waiting);
       grants.push(Number.parseInt(heldBy(waiting).slice(2), 16));
     }
@@ -414,8 +414,8 @@ describe.each(['simple', 'jwt'])('calls that wait with a %s token', (kind) => {
     await seen(() => leaver.error).toBeDefined();
     expect(await keys()).toEqual(['n/1', 'n/2', 'n/3']);
     await release();
-    await seen(() => text(candidate.answer?.leader?.key)).toBe('n/2');
-    await seen(() => observed.told()).toEqual(['n/1 ', 'n/2 two']);
+    await seen(() => text(candidate.response?.leader?.key)).toBe('n/2');
+    await seen(() => observed.received()).toEqual(['n/1 ', 'n/2 two']);
     await member.leases.revoke(2n, member.auth.callerNamed('root'));
     await seen(() => heldBy(waiter)).toBe('n/3');
     observed.call.cancel();
@@ -431,7 +431,7 @@ describe.each(['simple', 'jwt'])('calls that wait with a %s token', (kind) => {
     await seen(() => member.watchable.gauges.watchers).toBe(2);
     member.auth.apply(change);
     await release();
-    await seen(() => waiter.error ?? waiter.answer).toBeDefined();
+    await seen(() => waiter.error ?? waiter.response).toBeDefined();
     expect(waiter.error).toContain(error);
   });
 });

@@ -104,16 +104,16 @@ const applied =
 test('a range waits for the read index, a serializable one does not', async () => {
   const it = setup();
   expect(await send(it, `${KV}Range`, RANGE, { key })).toEqual({ header: HEADER });
-  expect(it.member.asked).toEqual(['readIndex', 'range']);
+  expect(it.member.calls).toEqual(['readIndex', 'range']);
   await send(it, `${KV}Range`, RANGE, { key, serializable: true });
-  expect(it.member.asked).toEqual(['readIndex', 'range', 'range']);
+  expect(it.member.calls).toEqual(['readIndex', 'range', 'range']);
 });
 
 test('a range fails if the read index fails', async () => {
   const it = setup();
   it.member.read = () => Promise.reject(rejected('timeout'));
   await expect(send(it, `${KV}Range`, RANGE, { key })).rejects.toThrow(rejected('timeout'));
-  expect(it.member.asked).toEqual(['readIndex']);
+  expect(it.member.calls).toEqual(['readIndex']);
 });
 
 test('the header has the revision of the range', async () => {
@@ -159,7 +159,7 @@ test('deletes, transactions and compactions return the result of applying them',
   });
   it.member.outcome = applied({ kind: 'compaction', revision: 10, removed: new Promise(() => {}) });
   expect(await send(it, `${KV}Compact`, COMPACT, { revision: 4 })).toEqual({ header: { ...HEADER, revision: '10' } });
-  expect(it.member.asked).toEqual(['propose deleteRange', 'propose txn', 'propose compaction']);
+  expect(it.member.calls).toEqual(['propose deleteRange', 'propose txn', 'propose compaction']);
 });
 
 test('a physical compaction waits until the old revisions are gone', async () => {
@@ -195,7 +195,7 @@ test.each<[string, readonly [MessageClass, MessageClass], object, ErrorCode]>([
 ])('%s rejects bad requests before it calls the member', async (name, classes, request, code) => {
   const it = setup();
   await expect(send(it, KV + name, classes, request)).rejects.toThrow(rejected(code));
-  expect(it.member.asked).toEqual([]);
+  expect(it.member.calls).toEqual([]);
 });
 
 test('an invalid message is a ProtocolError', async () => {
@@ -208,7 +208,7 @@ test('an invalid message is a ProtocolError', async () => {
   for (const name of decoding) {
     await expect(send(it, `/etcdserverpb.${name}`, [garbage, garbage], {})).rejects.toBeInstanceOf(ProtocolError);
   }
-  expect(it.member.asked).toEqual([]);
+  expect(it.member.calls).toEqual([]);
 });
 
 const serializable = { request_range: { key, serializable: true } };
@@ -224,11 +224,11 @@ test.each<[string, object, string[]]>([
   ['reads, all serializably', { success: [serializable], failure: [serializable] }, ['readTxn']],
   ['reads within, all serializably', { success: [{ request_txn: { success: [serializable] } }] }, ['readTxn']],
   ['only compares', { compare: [{ key }] }, ['readIndex', 'readTxn']],
-])('a transaction that %s takes the right way', async (_, request, asked) => {
+])('a transaction that %s takes the right way', async (_, request, calls) => {
   const it = setup();
   it.member.outcome = applied({ kind: 'txn', succeeded: true, results: [], revision: 8 });
   await send(it, `${KV}Txn`, TXN, request);
-  expect(it.member.asked).toEqual(asked);
+  expect(it.member.calls).toEqual(calls);
 });
 
 test('a call that requires a leader is rejected without one', async () => {
@@ -401,12 +401,12 @@ test('HashKV, Hash and Defragment work', async () => {
     compact_revision: '2',
     hash_revision: '7',
   });
-  expect(it.member.asked).toEqual(['hashKv 6']);
+  expect(it.member.calls).toEqual(['hashKv 6']);
   const hash = [pb.HashRequest, pb.HashResponse] as const;
   expect(await send(it, `${MAINTENANCE}Hash`, hash, {})).toEqual({ header: HEADER, hash: 42 });
   const defragment = [pb.DefragmentRequest, pb.DefragmentResponse] as const;
   expect(await send(it, `${MAINTENANCE}Defragment`, defragment, {})).toEqual({});
-  expect(it.member.asked.at(-1)).toBe('defragment');
+  expect(it.member.calls.at(-1)).toBe('defragment');
 });
 
 test('alarms go through the log', async () => {
@@ -416,7 +416,7 @@ test('alarms go through the log', async () => {
     header: HEADER,
     alarms: [{ memberID: '5', alarm: 'CORRUPT' }],
   });
-  expect(it.member.asked).toEqual(['propose alarm']);
+  expect(it.member.calls).toEqual(['propose alarm']);
 });
 
 test('MemberList lists the members, linearizably on request', async () => {
@@ -435,7 +435,7 @@ test('MemberList lists the members, linearizably on request', async () => {
     ],
   });
   await send(it, '/etcdserverpb.Cluster/MemberList', memberList, {});
-  expect(it.member.asked).toEqual(['readIndex']);
+  expect(it.member.calls).toEqual(['readIndex']);
 });
 
 const CLUSTER = '/etcdserverpb.Cluster/Member';
@@ -451,7 +451,7 @@ test('changes of membership go to the member, and the response lists all members
   await send(it, `${CLUSTER}Promote`, [pb.MemberPromoteRequest, pb.MemberPromoteResponse], { ID: '9' });
   await send(it, `${CLUSTER}Update`, [pb.MemberUpdateRequest, pb.MemberUpdateResponse], { ID: '9', peerURLs });
   await send(it, `${MAINTENANCE}MoveLeader`, [pb.MoveLeaderRequest, pb.MoveLeaderResponse], { targetID: BIG_ID });
-  expect(it.member.asked).toEqual([
+  expect(it.member.calls).toEqual([
     'add http://10.0.0.4:2380 learner',
     `remove ${BIG_ID}`,
     'promote 9',
@@ -466,7 +466,7 @@ test.each([[[]], [['nothing']], [['http://host']], [['http://host:1/path']], [['
     const it = setup();
     const add = [pb.MemberAddRequest, pb.MemberAddResponse] as const;
     await expect(send(it, `${CLUSTER}Add`, add, { peerURLs })).rejects.toThrow(rejected('badMemberUrls'));
-    expect(it.member.asked).toEqual([]);
+    expect(it.member.calls).toEqual([]);
   },
 );
 
@@ -484,7 +484,7 @@ test('a learner serves serializable ranges and its status, and nothing else', as
   await expect(send(it, `${KV}Range`, RANGE, { key })).rejects.toThrow(rejected('notSupportedForLearner'));
   await expect(send(it, `${KV}Put`, PUT, { key })).rejects.toThrow(rejected('notSupportedForLearner'));
   await send(it, `${MAINTENANCE}Status`, [pb.StatusRequest, pb.StatusResponse], {});
-  expect(it.member.asked).toEqual(['range']);
+  expect(it.member.calls).toEqual(['range']);
 });
 
 // ---- Health ----

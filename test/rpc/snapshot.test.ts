@@ -52,7 +52,7 @@ test('a client that stops reading', async () => {
   await first?.promise;
   clock.advance(SNAPSHOT_UNREAD_MS_MAX - 1);
   writable();
-  // So much time has passed that others have their turn before the next chunk.
+  // So much time has passed that other work runs before the next chunk.
   await new Promise((resolve) => setImmediate(resolve));
   clock.advance(0);
   await second?.promise;

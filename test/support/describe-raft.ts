@@ -49,8 +49,8 @@ export function describeVerdict(verdict: LeaderVerdict | ForwardOutcome['verdict
   switch (verdict.kind) {
     case 'appended':
       return `appended at ${describePosition(verdict)}`;
-    case 'refused':
-      return `refused: ${verdict.reason}`;
+    case 'rejected':
+      return `rejected: ${verdict.reason}`;
     case 'unknown':
       return 'unknown';
     default:
@@ -71,7 +71,7 @@ function describeBody(message: Message): string {
     }
     case 'requestVoteResponse':
     case 'requestPreVoteResponse':
-      return `${message.kind} ${message.granted ? 'granted' : 'refused'}`;
+      return `${message.kind} ${message.granted ? 'granted' : 'rejected'}`;
     case 'appendEntries': {
       const previous = describePosition({ index: message.prevIndex, term: message.prevTerm });
       return `appendEntries after ${previous} ${describeEntries(message.entries)} commit ${message.commit}${message.quiet ? ' quiet' : ''}`;
@@ -103,7 +103,7 @@ function describeBody(message: Message): string {
     case 'readIndex':
       return 'readIndex';
     case 'readIndexResponse':
-      return `readIndexResponse ${message.index ?? 'refused'}`;
+      return `readIndexResponse ${message.index ?? 'rejected'}`;
     default:
       return unreachable(message);
   }
@@ -137,7 +137,7 @@ export function describeReady(ready: Ready): string[] {
     lines.push(`write ${number}: ${parts.join('; ')}`);
   }
   if (ready.committed.length > 0) lines.push(`committed ${describeEntries(ready.committed)}`);
-  for (const { index } of ready.reads) lines.push(index === undefined ? 'read refused' : `read at ${index}`);
+  for (const { index } of ready.reads) lines.push(index === undefined ? 'read rejected' : `read at ${index}`);
   for (const { verdict } of ready.proposals) lines.push(`forwarded proposal ${describeVerdict(verdict)}`);
   return lines;
 }

@@ -30,7 +30,7 @@ export class FakeMember implements Member {
   revision = 7;
   term = 3;
   /** The calls, in order: 'readIndex', 'range', 'readTxn', 'propose put'... */
-  readonly asked: string[] = [];
+  readonly calls: string[] = [];
   readonly proposals: Proposal[] = [];
 
   // The outcome of a proposal. Tests replace it.
@@ -60,7 +60,7 @@ export class FakeMember implements Member {
   change: () => Promise<void> = async () => {};
   readonly changes: MembershipChanges = {
     add: async (peerUrls, isLearner) => {
-      this.asked.push(`add ${peerUrls.join()} ${isLearner ? 'learner' : 'voter'}`);
+      this.calls.push(`add ${peerUrls.join()} ${isLearner ? 'learner' : 'voter'}`);
       await this.change();
       return { id: 9n, name: '', peerUrls, clientUrls: [], isLearner };
     },
@@ -70,8 +70,8 @@ export class FakeMember implements Member {
     moveLeader: (target) => this.#changed(`move leader ${target}`),
   };
 
-  #changed(asked: string): Promise<void> {
-    this.asked.push(asked);
+  #changed(calls: string): Promise<void> {
+    this.calls.push(calls);
     return this.change();
   }
 
@@ -98,7 +98,7 @@ export class FakeMember implements Member {
   closedSnapshots = 0;
 
   async defragment(): Promise<void> {
-    this.asked.push('defragment');
+    this.calls.push('defragment');
   }
 
   async snapshot(): Promise<SavedSnapshot> {
@@ -115,18 +115,18 @@ export class FakeMember implements Member {
   }
 
   propose(proposal: Proposal): Promise<Outcome> {
-    this.asked.push(`propose ${proposal.kind}`);
+    this.calls.push(`propose ${proposal.kind}`);
     this.proposals.push(proposal);
     return this.outcome(proposal);
   }
 
   readIndex(): Promise<void> {
-    this.asked.push('readIndex');
+    this.calls.push('readIndex');
     return this.read();
   }
 
   async range(operation: RangeOperation): Promise<RangeResult> {
-    this.asked.push('range');
+    this.calls.push('range');
     return this.ranges(operation);
   }
 
@@ -140,17 +140,17 @@ export class FakeMember implements Member {
   };
 
   protected view(operation: RangeOperation): RangeView {
-    this.asked.push('range');
+    this.calls.push('range');
     return viewOf(this.ranges(operation));
   }
 
   protected readTxn(operation: TxnOperation): TxnResult {
-    this.asked.push('readTxn');
+    this.calls.push('readTxn');
     return { kind: 'txn', succeeded: operation.compare.length === 0, results: [], revision: this.revision };
   }
 
   hashKv(revision: number): Promise<HashAt> {
-    this.asked.push(`hashKv ${revision}`);
+    this.calls.push(`hashKv ${revision}`);
     return this.hashes(revision);
   }
 

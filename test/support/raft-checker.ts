@@ -39,14 +39,14 @@ export class RaftChecker implements ClusterObserver {
   /** Per member and life, how far its commit index was checked. */
   readonly #commitSeen = new Map<string, number>();
   readonly #digests = new Map<number, number>();
-  readonly #refused = new Set<string>();
+  readonly #rejected = new Set<string>();
   /** 'member/life/request ID' -> the highest committed index when the read was requested. */
   readonly #reads = new Map<string, number>();
   readonly #forwarded = new Map<string, readonly string[]>();
   /** 'member/life' -> index -> the term that the member, as leader, was promised for a proposal. */
   readonly #appended = new Map<string, Map<number, number>>();
   commitMax = 0;
-  readsAnswered = 0;
+  readsServed = 0;
 
   constructor(members: () => ReadonlyMap<MemberId, ClusterMember>) {
     this.#members = members;
@@ -64,7 +64,7 @@ export class RaftChecker implements ClusterObserver {
     for (const { requestId, index } of ready.reads) this.#checkRead(member, requestId, index);
     for (const { requestId, verdict } of ready.proposals) {
       const contents = this.#forwarded.get(keyOf(member, requestId)) ?? [];
-      if (verdict.kind === 'refused') for (const content of contents) this.#refused.add(content);
+      if (verdict.kind === 'rejected') for (const content of contents) this.#rejected.add(content);
     }
   }
 
@@ -77,7 +77,7 @@ export class RaftChecker implements ClusterObserver {
   onApplied(member: ClusterMember, entry: Entry, state: MachineState): void {
     this.#checkDigest(member, state);
     const content = contentOf(entry);
-    expect(!this.#refused.has(content), `${content} was refused, and is applied at ${entry.index}`);
+    expect(!this.#rejected.has(content), `${content} was rejected, and is applied at ${entry.index}`);
     const appended = this.#appendedBy(member);
     const term = appended.get(entry.index);
     expect(term === undefined || term <= entry.term, `${entry.index}/${entry.term} is applied, not ${term}`);
@@ -95,7 +95,7 @@ export class RaftChecker implements ClusterObserver {
   }
 
   noteProposed(member: ClusterMember, contents: readonly string[], result: ReturnType<Raft['propose']>): void {
-    if (result.kind === 'refused') for (const content of contents) this.#refused.add(content);
+    if (result.kind === 'rejected') for (const content of contents) this.#rejected.add(content);
     if (result.kind === 'forwarded') this.#forwarded.set(keyOf(member, result.requestId), contents);
     if (result.kind !== 'appended') return;
     for (let i = 0; i < contents.length; i++) this.#appendedBy(member).set(result.index + i, result.term);
@@ -234,7 +234,7 @@ export class RaftChecker implements ClusterObserver {
     const least = this.#reads.get(key);
     expect(least !== undefined, `${member.id} got an answer to a read it did not ask for, or a second one`);
     this.#reads.delete(key);
-    this.readsAnswered++;
+    this.readsServed++;
     expect(
       index === undefined || index >= least,
       `a read at ${member.id} got ${index}, with ${least} committed before`,

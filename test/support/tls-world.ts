@@ -71,7 +71,7 @@ export interface ServeOptions extends Partial<Omit<TlsPolicy, 'credentials'>> {
 
 export interface TlsPort extends AsyncDisposable {
   readonly port: number;
-  readonly refused: RejectedConnection[];
+  readonly rejected: RejectedConnection[];
   readonly logger: MemoryLogger;
 }
 
@@ -79,8 +79,8 @@ export async function serveTls(options: ServeOptions): Promise<TlsPort> {
   const { files, protocol = PROTOCOL, needsCurrentLists = false, clock = new RealClock(), ...others } = options;
   const { methods, wire, ...policy } = others;
   const logger = new MemoryLogger();
-  const refused: RejectedConnection[] = [];
-  const clientPort = await plainPort((one) => refused.push(one), methods, wire);
+  const rejected: RejectedConnection[] = [];
+  const clientPort = await plainPort((one) => rejected.push(one), methods, wire);
   const { port } = await clientPort.listen('127.0.0.1', 0, {
     credentials: new Credentials({ purpose: 'test', files, protocol, needsCurrentLists, clock, logger }),
     clock,
@@ -88,7 +88,7 @@ export async function serveTls(options: ServeOptions): Promise<TlsPort> {
     allowed: { commonNames: [], hostnames: [] },
     ...policy,
   });
-  return { port, refused, logger, [Symbol.asyncDispose]: () => clientPort.close(0) };
+  return { port, rejected, logger, [Symbol.asyncDispose]: () => clientPort.close(0) };
 }
 
 export async function plainPort(

@@ -67,7 +67,7 @@ describe('both protocols', () => {
     expect(await shakeHands(port.port, { ALPNProtocols: ['http/1.1', 'h2'] })).toMatchObject({ alpn: 'h2' });
     expect(await shakeHands(port.port, { ALPNProtocols: ['h2'] })).toMatchObject({ alpn: 'h2', protocol: 'TLSv1.3' });
     await expect(shakeHands(port.port, { ALPNProtocols: ['h3'] })).rejects.toThrow(/no application protocol/);
-    expect(port.refused).toMatchObject([{ error: 'no application protocol' }]);
+    expect(port.rejected).toMatchObject([{ error: 'no application protocol' }]);
   });
 
   test.each([
@@ -111,7 +111,7 @@ describe('versions and cipher suites', () => {
     await using port = await serve({ protocol: { ...PROTOCOL, ...protocol } });
     if (agreed === undefined) await expect(shakeHands(port.port, client)).rejects.toThrow();
     else expect(await shakeHands(port.port, client)).toMatchObject(agreed);
-    expect(port.refused).toHaveLength(agreed === undefined ? 1 : 0);
+    expect(port.rejected).toHaveLength(agreed === undefined ? 1 : 0);
     expect(await requestHttp(port.port)).toMatch(/hello$/);
   });
 });
@@ -121,10 +121,10 @@ describe('a client must show a certificate', () => {
   const good = (): Promise<Issued> =>
     ca.issue({ commonName: 'client', hosts: ['client.example', '*.clients.example'] });
   const cases: readonly [string, () => Promise<Partial<Issued>>, Partial<ServeOptions>, string | undefined][] = [
-    ['one of the authority', good, {}, undefined],
+    ['one from the CA', good, {}, undefined],
     ['none', () => Promise.resolve({}), {}, 'the client has shown no certificate'],
     [
-      'of another authority',
+      'from another CA',
       async () => (await Authority.make('a CA')).issue({ commonName: 'client' }),
       {},
       'the certificate of the client is not good: ',
@@ -171,10 +171,10 @@ describe('a client must show a certificate', () => {
     const received = await requestHttp(port.port, shown).catch(() => '');
     if (problem === undefined) expect(received).toMatch(/hello$/);
     else expect(received).toBe('');
-    expect(port.refused.map(({ error }) => error)).toEqual(
+    expect(port.rejected.map(({ error }) => error)).toEqual(
       problem === undefined ? [] : [expect.stringContaining(problem)],
     );
-    expect(await requestHttp(port.port, await good()).catch(() => 'refused')).toMatch(
+    expect(await requestHttp(port.port, await good()).catch(() => 'rejected')).toMatch(
       options.objection === undefined && (options.allowed === undefined || problem === undefined) ? /hello$/ : /^$/,
     );
   });
@@ -184,7 +184,7 @@ describe('a client must show a certificate', () => {
     const list = server.write('crl', ca.revoke([(await ca.issue({ commonName: 'other' })).cert, revoked.cert]));
     await using port = await serveKnown({ files: { revoked: list } });
     expect(await requestHttp(port.port, revoked)).toBe('');
-    expect(port.refused).toMatchObject([
+    expect(port.rejected).toMatchObject([
       { error: expect.stringMatching(/^the certificate with the number \w+ is revoked$/) },
     ]);
     expect(await requestHttp(port.port, await good())).toMatch(/hello$/);
@@ -216,12 +216,12 @@ describe('who does not speak TLS', () => {
     );
     expect(await requestPlain(port.port, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')).toBe('');
     await requestPlain(port.port, '\u0016\u0003\u0001garbage garbage garbage');
-    expect(port.refused.map(({ error }) => error)).toEqual([
+    expect(port.rejected.map(({ error }) => error)).toEqual([
       'plain text on a port that speaks TLS',
       'plain text on a port that speaks TLS',
       expect.stringMatching(/wrong version|unexpected|record|packet|length/),
     ]);
-    expect(port.refused[0]?.address).toMatch(/^127\.0\.0\.1:\d+$/);
+    expect(port.rejected[0]?.address).toMatch(/^127\.0\.0\.1:\d+$/);
     const received = once(other, 'data');
     other.write('GET /hello HTTP/1.0\r\n\r\n');
     expect(String((await received)[0])).toMatch(/200 OK/);
@@ -241,11 +241,11 @@ describe('who does not speak TLS', () => {
     expect(await requestHttp(port.port)).toMatch(/hello$/);
     clock.advance(1233);
     expect(await requestHttp(port.port)).toMatch(/hello$/);
-    expect(port.refused).toEqual([]);
+    expect(port.rejected).toEqual([]);
     const closed = once(socket, 'close');
     clock.advance(1);
     await closed;
-    expect(port.refused).toMatchObject([{ error: 'no handshake in time' }]);
+    expect(port.rejected).toMatchObject([{ error: 'no handshake in time' }]);
   });
 
   test('does not delay the closing of the port', async () => {
@@ -284,7 +284,7 @@ test.skipIf(!hasTools('curl'))('a client that says why it rejects the certificat
   const { code } = await runProgram('curl', ['--silent', '--cacert', other, `https://127.0.0.1:${port.port}`]);
   expect(code).toBe(60);
   await expect
-    .poll(() => port.refused)
+    .poll(() => port.rejected)
     .toMatchObject([{ error: expect.stringMatching(/^the client does not accept this certificate: .*unknown ca$/) }]);
 });
 

@@ -148,7 +148,7 @@ test('a certificate that is revoked later is rejected from then on', async () =>
   made.write('crl', ca.revoke([client.cert]));
   clock.advance(LOOK_MS);
   expect(await requestHttp(port.port, client).catch(() => '')).toBe('');
-  expect(port.refused).toMatchObject([{ error: expect.stringContaining('is revoked') }]);
+  expect(port.rejected).toMatchObject([{ error: expect.stringContaining('is revoked') }]);
 });
 
 describe('unusable files are named', () => {
@@ -157,14 +157,14 @@ describe('unusable files are named', () => {
     const { cert, key } = await made.issue({ commonName: 'one' });
     const nothing = { flag: 'cert-file', path: made.path('nothing') };
     const garbage = made.write('garbage', 'garbage');
-    const corrupt = made.write('damaged', '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n');
+    const corrupt = made.write('corrupt', '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n');
     const other = made.write('other', (await (await authority()).issue({ commonName: 'x', ownKey: true })).key);
     const cases: readonly [CredentialFiles, string][] = [
       [{ cert }, `--cert-file ${cert.path} is given without its key`],
       [{ key }, `--key-file ${key.path} is given without its certificate`],
       [{ cert: nothing, key }, `--cert-file ${nothing.path} cannot be read: ENOENT`],
       [{ cert: garbage, key }, `--garbage ${garbage.path} has no certificate: it is neither PEM nor DER`],
-      [{ cert: corrupt, key }, `--damaged ${corrupt.path} has a certificate that cannot be read`],
+      [{ cert: corrupt, key }, `--corrupt ${corrupt.path} has a certificate that cannot be read`],
       [{ cert, key: garbage }, `--garbage ${garbage.path} has no private key: it is neither PEM nor DER`],
       [{ cert, key: other }, `--other ${other.path} is not the key of --cert-file ${cert.path}`],
       [{ cert, key, trustedCas: key }, `--key-file ${key.path} has no certificate: it has PRIVATE KEY`],

@@ -93,7 +93,7 @@ describe('a revocation list', () => {
     await using port = await serve({ files: { trustedCas: certificates(), revoked: files().write('crl', list) } });
     expect(await isLetIn(port, client)).toBe(true);
     expect(await isLetIn(port, revoked)).toBe(false);
-    expect(port.refused).toMatchObject([
+    expect(port.rejected).toMatchObject([
       { error: expect.stringMatching(/^the certificate with the number .* is revoked$/) },
     ]);
     expect(port.logger.entries).toContainEqual(
@@ -112,7 +112,7 @@ describe('a revocation list', () => {
       files: { trustedCas: certificates(), revoked: files().write('crl', list) },
     });
     expect(await isLetIn(port, client)).toBe(false);
-    expect(port.refused).toMatchObject([{ error: 'the revocation list of its authority is past its date' }]);
+    expect(port.rejected).toMatchObject([{ error: 'the revocation list of its authority is past its date' }]);
     expect(await isLetIn(port, await root.issue({ commonName: 'of the root' }))).toBe(true);
   });
 
@@ -173,18 +173,18 @@ describe('a revocation list', () => {
       clock,
       logger,
     });
-    const told = (): string[] => {
+    const logged = (): string[] => {
       void credentials.current;
       return logger.entries.filter(({ level }) => level === 'warn').map(({ message }) => message);
     };
     expect(credentials.ends()).toMatchObject([{ flag: 'cert-file' }, { flag: 'client-crl-file', at: end }]);
-    expect(told()).toEqual([]);
+    expect(logged()).toEqual([]);
     clock.advance(DAY_MS);
-    expect(told()).toEqual(['a revocation list will soon be past its date']);
+    expect(logged()).toEqual(['a revocation list will soon be past its date']);
     clock.advance(LOOK_MS);
-    expect(told()).toHaveLength(1);
+    expect(logged()).toHaveLength(1);
     clock.advance(DAY_MS);
-    expect(told()).toHaveLength(2);
-    expect(told()[1]).toBe('a revocation list is past its date; it is used all the same');
+    expect(logged()).toHaveLength(2);
+    expect(logged()[1]).toBe('a revocation list is past its date; it is used all the same');
   });
 });

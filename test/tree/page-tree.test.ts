@@ -53,14 +53,14 @@ function countAlive(tree: PageTree, from: Key, end: Key, max: number, revision: 
   for (let next: Key | undefined = from; next !== undefined; ) {
     const counted = tree.count(next, end, revision, max, isAlive);
     if (counted.next !== undefined && counted.next <= next)
-      throw new Error(`from ${next} it goes on to ${counted.next}`);
+      throw new Error(`from ${next} it continues at ${counted.next}`);
     sum += counted.count;
     next = counted.next;
   }
   return sum;
 }
 
-/** The twin: a plain map, sorted when asked. */
+/** The twin: a plain map, sorted on demand. */
 function sortedEntries(map: ReadonlyMap<Key, number>, from: Key, end: Key): [Key, number][] {
   return [...map].filter(([key]) => key >= from && key < end).sort(([a], [b]) => (a < b ? -1 : 1));
 }
@@ -104,8 +104,8 @@ test('the tree agrees with a sorted map', () => {
         }
         for (let i = 0; i < count; i++) {
           const key = name((start + i * stride) % 10_000);
-          const answered = kind === 'set' ? set(tree, key, i) : remove(tree, key);
-          if (answered !== (kind === 'set' ? !twin.has(key) : twin.delete(key))) throw new Error(`${kind} ${key}`);
+          const result = kind === 'set' ? set(tree, key, i) : remove(tree, key);
+          if (result !== (kind === 'set' ? !twin.has(key) : twin.delete(key))) throw new Error(`${kind} ${key}`);
           if (kind === 'set') twin.set(key, i);
         }
         expect(tree.size).toBe(twin.size);

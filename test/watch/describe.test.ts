@@ -56,7 +56,7 @@ test('a replica is listed while it watches, with the revision that it has', () =
   const replica = streamOf('', 'I am a replica');
   expect(store.replicas(10)).toEqual([]);
   watch(replica, 1, 3);
-  expect(store.replicas(10)).toEqual([{ introduction: 'I am a replica', peer: '', revision: 2 }]);
+  expect(store.replicas(10)).toEqual([{ description: 'I am a replica', peer: '', revision: 2 }]);
   expect(store.syncWatchers()).toBe(2);
   expect(store.replicas(10)).toMatchObject([{ revision: history.currentRevision }]);
   replica.close();

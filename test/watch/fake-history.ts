@@ -8,7 +8,7 @@ export type Change =
   | { readonly type: 'put'; readonly key: string; readonly value: string }
   | { readonly type: 'delete'; readonly key: string };
 
-interface Pair {
+interface LiveKey {
   readonly createRevision: number;
   readonly version: number;
   readonly kv: Bytes;
@@ -21,7 +21,7 @@ export class FakeHistory implements History {
   reads = 0;
   pins = 0;
   readonly #revisions = new Map<number, readonly Event[]>();
-  readonly #live = new Map<string, Pair>();
+  readonly #live = new Map<string, LiveKey>();
   readonly #previous = new Map<Event, Bytes>();
 
   /** Applies the changes as one revision and returns its events. A delete of a key that is not there is left out. */
@@ -86,18 +86,18 @@ export class FakeHistory implements History {
     return this.#previous.get(event);
   }
 
-  #change(change: Change, pair: Pair | undefined, main: number, sub: number): Event {
+  #change(change: Change, previous: LiveKey | undefined, main: number, sub: number): Event {
     const { type, key } = change;
     if (change.type === 'delete') {
       this.#live.delete(key);
       const kv = keyValue(key, 0, main, 0, '');
       return { type, key, main, sub, kv, isCreate: false };
     }
-    const createRevision = pair?.createRevision ?? main;
-    const version = (pair?.version ?? 0) + 1;
+    const createRevision = previous?.createRevision ?? main;
+    const version = (previous?.version ?? 0) + 1;
     const kv = keyValue(key, createRevision, main, version, change.value);
     this.#live.set(key, { createRevision, version, kv });
-    return { type, key, main, sub, kv, isCreate: pair === undefined };
+    return { type, key, main, sub, kv, isCreate: previous === undefined };
   }
 }
 

@@ -41,7 +41,7 @@ test.each(['k', 'other'])(
     expect(read()).toBeLessThanOrEqual(SLICE);
     put(key);
     stream.requestProgressAll();
-    for (let turn = 0; turn < 30; turn++) {
+    for (let iteration = 0; iteration < 30; iteration++) {
       expect(read()).toBeLessThanOrEqual(SLICE);
       clock.advance(1);
     }

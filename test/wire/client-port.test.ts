@@ -183,9 +183,9 @@ test('the memory of unread responses is bounded for all clients together', async
   // More than the system takes off our hands.
   const large = 'x'.repeat(20_000_000);
   const all = signal();
-  let asked = 0;
+  let requests = 0;
   const response: HttpHandler = () => {
-    if (++asked === clients) setImmediate(all.resolve);
+    if (++requests === clients) setImmediate(all.resolve);
     return { status: 200, body: large };
   };
   const held = new HeldBytes(3 * large.length);

@@ -210,7 +210,7 @@ export class LeaseKeeper {
         primary.term,
         some.map((id) => ({ id, remainingTtl: 0 })),
       );
-      for (const id of some) primary.lessor.takenBack(id);
+      for (const id of some) primary.lessor.checkpointCleared(id);
     }
   }
 

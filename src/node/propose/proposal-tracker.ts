@@ -66,7 +66,7 @@ export class ProposalTracker<P extends Proposed> {
 
   /** Raft's result, in this term, to proposals that were made together. */
   proposed(result: ProposeResult, term: number, proposals: readonly P[]): void {
-    if (result.kind === 'refused') return this.#rejected(result.reason, proposals);
+    if (result.kind === 'rejected') return this.#rejected(result.reason, proposals);
     const batch: Batch<P> = { term, last: undefined, proposals };
     this.#batches.push(batch);
     if (result.kind === 'forwarded') this.#byRequestId.set(result.requestId, batch);
@@ -82,7 +82,7 @@ export class ProposalTracker<P extends Proposed> {
     if (verdict.kind === 'appended') {
       batch.term = verdict.term;
       batch.last = verdict.index + batch.proposals.length - 1;
-    } else if (verdict.kind === 'refused') {
+    } else if (verdict.kind === 'rejected') {
       const { proposals } = batch;
       batch.proposals = [];
       this.#rejected(verdict.reason, proposals);

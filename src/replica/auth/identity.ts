@@ -7,8 +7,8 @@
  * rejects the call, and the replica translates that to "user name is empty", which is the cause.
  *
  * etcd up to 3.4.27 and 3.5.9 rejects the placeholder even while auth is off. It gets the header of etcd's own JSON
- * gateway instead, which makes it ignore the certificate. That is no choice for other servers: etcd logs a warning for
- * each such call, and a server that does not know the header would grant the replica's permissions.
+ * gateway instead, which makes it ignore the certificate. Other servers must not get that header: etcd logs a warning
+ * for each such call, and a server that does not know the header would grant the replica's permissions.
  */
 
 import { type Clock, EMPTY_BYTES, ERRORS, type ErrorCode } from '../../base/index.ts';

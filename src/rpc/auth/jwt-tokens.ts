@@ -79,7 +79,7 @@ export class JwtTokens {
     if (this.canSign && isChecked === undefined) throw new Error('the public key is not that of the private key');
   }
 
-  /** Is rejected; but not before the key has been looked at. */
+  /** A token with a wrong signature. Verifying it makes the library check the key. */
   #forged(): string {
     const header = Buffer.from(JSON.stringify({ alg: this.#signMethod })).toString('base64url');
     return `${header}.e30.AAAA`;

@@ -3,8 +3,8 @@
  *
  *     /health   {"health":"true","reason":""}, or 503 {"health":"false","reason":"ALARM NOSPACE"}
  *               ?serializable=true checks this member alone
- *               ?exclude=NOSPACE overlooks that alarm, and a full disk
- *     /livez    is the process of any use?           ok, or 503 and what failed
+ *               ?exclude=NOSPACE ignores that alarm, and a full disk
+ *     /livez    should the process stay?             ok, or 503 and what failed
  *     /readyz   may clients be sent here?            /readyz/linearizable_read runs one check alone
  *               ?verbose lists the passing checks too, ?exclude=non_learner leaves one out
  *
@@ -16,7 +16,7 @@ import type { DiskStatus, StoreReader } from '../../node/index.ts';
 import { getOnly, type HttpHandler, type HttpRequest, type HttpResponse, plainError } from '../../wire/index.ts';
 import { firstKeyOf } from './first-key.ts';
 
-/** Hears what came of each probe, for the metrics. */
+/** Receives the result of each probe, for the metrics. */
 export interface ProbeObserver {
   /** /health as a whole. */
   health(isHealthy: boolean): void;
@@ -33,14 +33,14 @@ export interface ProbeOptions {
 }
 
 /**
- * A read that takes longer has failed: orchestrators wait a few seconds for a response, and then do not hear what is
- * wrong.
+ * A read that takes longer has failed: orchestrators wait a few seconds for a response, and would not receive the
+ * reason after that.
  */
 const READ_WITHIN_MS = 2000;
 /** The same where a disk is known to be the cause: a log that waits for space keeps reads waiting as long. */
 const READ_WITHOUT_DISK_WITHIN_MS = 100;
 
-/** Resolves if all is well; rejects with why not. */
+/** Rejects with the reason if the check fails. */
 type Check = (parts: Pick<ProbeOptions, 'member' | 'clock'>) => Promise<void>;
 
 /** By name. */
@@ -107,7 +107,7 @@ export function probeRoutes(options: ProbeOptions): readonly (readonly [string, 
 }
 
 async function health(options: ProbeOptions, { query }: HttpRequest): Promise<HttpResponse> {
-  const reason = await reasonOfIllness(options, new Set(query.getAll('exclude')), query.get('serializable') === 'true');
+  const reason = await unhealthyReason(options, new Set(query.getAll('exclude')), query.get('serializable') === 'true');
   options.observer.health(reason === undefined);
   if (reason !== undefined) return plainError(503, JSON.stringify({ health: 'false', reason }));
   return {
@@ -117,7 +117,7 @@ async function health(options: ProbeOptions, { query }: HttpRequest): Promise<Ht
   };
 }
 
-async function reasonOfIllness(
+async function unhealthyReason(
   options: ProbeOptions,
   excluded: ReadonlySet<string>,
   serializable: boolean,

@@ -6,7 +6,7 @@
  *     jobs/3f   created at 15   waits for the deletion of jobs/7b, and watches nothing else
  *     jobs/90   created at 21   waits for jobs/3f
  *
- * When a candidate in the middle leaves, the next one looks again and waits for its new predecessor. Keys and
+ * When a candidate in the middle leaves, the next one reads the queue again and waits for its new predecessor. Keys and
  * transactions are those of etcd's recipes, so clients that bring their own recipes join the same queue.
  */
 
@@ -27,7 +27,7 @@ import type { Callers } from '../auth/callers.ts';
 import { Changes } from './changes.ts';
 import { byCreation, type KeyValue, LocalServices } from './local-services.ts';
 
-/** The TTL of a lease that is granted here. It is not kept alive. */
+/** The TTL of the lease that is granted for a request without one. Nobody keeps it alive. */
 const SESSION_SECONDS = 60;
 
 export interface RecipeOptions {
@@ -37,7 +37,7 @@ export interface RecipeOptions {
   readonly callers: Callers;
 }
 
-/** A slot in the queue. A later key with the same name is another slot. */
+/** A candidate's key in the queue. If the key is deleted and created again, that is another slot. */
 export interface Slot {
   readonly key: Key;
   readonly createRevision: number;
@@ -92,7 +92,7 @@ export class WaitQueue {
     this.#callers.admit(this.#call, this.#uncancelled);
     if (succeeded) return { key, createRevision: revision, lease: given, revision, found: undefined, wasHead: false };
     const [found, head] = keyValues;
-    const { createRevision } = present(found, 'the pair that is in the way');
+    const { createRevision } = present(found, 'the existing key of the lease');
     return { key, createRevision, lease: given, revision, found, wasHead: head?.createRevision === createRevision };
   }
 
@@ -104,7 +104,7 @@ export class WaitQueue {
     const changes = new Changes(this.#watchable, this.#call);
     try {
       for (;;) {
-        const { revision, before } = await this.#look(slot);
+        const { revision, before } = await this.#predecessorOf(slot);
         if (before === undefined) return revision;
         await changes.after(
           revision,
@@ -150,21 +150,22 @@ export class WaitQueue {
     return succeeded ? revision : undefined;
   }
 
-  /** Deletes the slot if it still exists, also for a caller who has gone. Resolves to the store's revision. */
+  /** Deletes the slot if it still exists, also if the call is cancelled. Resolves to the store's revision. */
   async leave({ key, createRevision }: Slot): Promise<number> {
     const gone = { request_delete_range: { key: bytesOf(key) } };
     const services = new LocalServices(this.#methods, this.#uncancelled);
     return (await services.ifCreatedAt(key, createRevision, gone)).revision;
   }
 
-  /** The call has failed, so nobody would delete its slot. A head stays: an earlier call's client relies on it. */
+  /** Deletes the slot of a failed call, because its client does not know the key. A slot that was the head before this
+   * call stays: the client holds the lock from an earlier call. */
   async giveUp(slot: Entered, error: unknown): Promise<void> {
     const isGone = error instanceof RequestError && error.code === 'sessionExpired';
     if (!isGone && !slot.wasHead) await this.leave(slot);
   }
 
-  /** Whether the slot still exists, and its predecessor. */
-  async #look({ key, createRevision }: Slot): Promise<{ revision: number; before: Key | undefined }> {
+  /** Reads the key of the slot's predecessor. Rejects with RequestError sessionExpired if the slot is gone. */
+  async #predecessorOf({ key, createRevision }: Slot): Promise<{ revision: number; before: Key | undefined }> {
     const { succeeded, revision, keyValues } = await this.#services.ifCreatedAt(key, createRevision, {
       request_range: byCreation(this.#prefix, this.#end, 'DESCEND', { max_create_revision: createRevision - 1 }),
     });
@@ -174,7 +175,7 @@ export class WaitQueue {
   }
 }
 
-/** The same caller. The node drops writes of a cancelled call, so what must be done after its end needs this one. */
+/** A context of the same caller that is never cancelled, for cleanup. The node drops the writes of a cancelled call. */
 function uncancelled({ method, metadata, peer, commonName }: CallContext): CallContext {
   return {
     method,

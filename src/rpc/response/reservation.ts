@@ -7,7 +7,9 @@ import { type Clock, RequestError, Status, type Timer } from '../../base/index.t
 import type { ResponseBudget } from '../../node/index.ts';
 import { type CallContext, CallError } from '../../wire/index.ts';
 
-/** A client that takes nothing for this long loses its response: while others wait for its memory, and otherwise. */
+/**
+ * A client that reads nothing for this long loses its response. The shorter limit applies while others wait for memory.
+ */
 const STALL_MS_CONTENDED = 10_000;
 const STALL_MS_MAX = 60_000;
 

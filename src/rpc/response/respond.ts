@@ -171,7 +171,7 @@ class LargeResponse {
         reservation.progressed();
         const part = out.take(frames, PART_BYTES);
         isLast = !out.hasParts;
-        // What the wire has, counts against the limit of the port.
+        // From here on the part counts against the limit of the port instead.
         reservation.shrinkTo(reservation.bytes - lengthOf(part));
         if (isLast) reservation.close();
         yield part;

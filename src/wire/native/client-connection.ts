@@ -178,7 +178,7 @@ export class ClientConnection implements FrameSink, CallHost {
 
   #feed(chunk: Buffer): void {
     if (this.#isOver) return;
-    this.#keepalive.heard();
+    this.#keepalive.received();
     try {
       this.#parser.feed(chunk);
     } catch (error) {

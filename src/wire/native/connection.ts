@@ -180,7 +180,7 @@ export class Connection implements FrameSink, StreamHost {
 
   #feed(chunk: Buffer): void {
     if (this.#state === 'over') return;
-    this.#keepalive.heard();
+    this.#keepalive.received();
     this.#attempt(() => {
       const taken = this.#parser.feed(chunk);
       if (taken < chunk.length && this.#state !== 'over') this.#keepRest(chunk.subarray(taken));

@@ -63,7 +63,7 @@ export class FrameParser {
     return this.#prefaceBytes === PREFACE.length;
   }
 
-  /** Reads on. Returns how many bytes it took: all, unless the sink is paused. Throws ConnectionError. */
+  /** Parses a chunk. Returns how many bytes it took: all, unless the sink is paused. Throws ConnectionError. */
   feed(chunk: Buffer): number {
     let at = this.hasPreface ? 0 : this.#readPreface(chunk);
     while (at < chunk.length) {

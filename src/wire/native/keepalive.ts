@@ -30,7 +30,7 @@ export class Keepalive {
     if (options.intervalMs > 0) this.#watch();
   }
 
-  heard(): void {
+  received(): void {
     this.#hasReceived = true;
   }
 

@@ -49,7 +49,7 @@ export class MessageReader {
     return this.#collectedBytes;
   }
 
-  /** Gives more input. Take all messages with next() first. */
+  /** Adds input. Take all messages with next() first. */
   give(input: Buffer): void {
     this.#input = input;
     this.#at = 0;

@@ -116,9 +116,9 @@ describe('passwords', () => {
 
   test('beyond the limit are rejected, and may be tried again', async () => {
     const passwords = new Passwords(BCRYPT_COST_MIN);
-    const asked = Array.from({ length: PASSWORDS_WAITING_MAX + 1 }, () => passwords.hash('x'));
-    const settled = Promise.allSettled(asked);
-    await expect(asked.at(-1)).rejects.toMatchObject({ code: 'tooManyRequests' });
+    const hashes = Array.from({ length: PASSWORDS_WAITING_MAX + 1 }, () => passwords.hash('x'));
+    const settled = Promise.allSettled(hashes);
+    await expect(hashes.at(-1)).rejects.toMatchObject({ code: 'tooManyRequests' });
     await passwords.close();
     for (const result of (await settled).filter(({ status }) => status === 'rejected')) {
       expect(result).toMatchObject({ reason: expect.any(RequestError) });

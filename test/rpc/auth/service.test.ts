@@ -64,7 +64,7 @@ test('a member without the private key says why it gives no token', async () => 
 test.each([
   ['UserAdd', pb.AuthUserAddRequest],
   ['RoleAdd', pb.AuthRoleAddRequest],
-] as const)('%s refuses a name that no snapshot could hold', async (method, request) => {
+] as const)('%s rejects a name that no snapshot could hold', async (method, request) => {
   const { callMethod } = await service();
   await callMethod(method, request.encode({ name: 'é'.repeat(16_384) }));
   await expect(callMethod(method, request.encode({ name: 'é'.repeat(16_385) }))).rejects.toThrow('at most 32768 bytes');

@@ -10,11 +10,11 @@ import type { HttpExchange } from '../../../src/wire/index.ts';
 import { RecordMap } from '../../support/record-map.ts';
 import { SteppedClock } from '../../support/stepped-clock.ts';
 
-type Asked = Readonly<Record<string, string>> & { readonly method?: string };
+type RequestHeaders = Readonly<Record<string, string>> & { readonly method?: string };
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 
-function exchange({ method = 'POST', ...headers }: Asked, isEncrypted = false): HttpExchange {
+function exchange({ method = 'POST', ...headers }: RequestHeaders, isEncrypted = false): HttpExchange {
   const never = (): never => {
     throw new Error('only headers are looked at');
   };
@@ -45,7 +45,7 @@ describe('a call of the console', () => {
     'sec-fetch-site': 'same-origin',
   };
 
-  test.each<[string, Asked, number | undefined]>([
+  test.each<[string, RequestHeaders, number | undefined]>([
     ['from its own page', own, undefined],
     ['from no page', { ...JSON_TYPE, host: '10.0.0.1:2379' }, undefined],
     ['behind a proxy that ends TLS', { ...own, host: 'etcd.internal', origin: 'https://etcd.internal' }, undefined],
@@ -58,10 +58,10 @@ describe('a call of the console', () => {
     ['by a form', { ...own, 'content-type': 'text/plain' }, 415],
     ['by a form that says nothing', { host: 'localhost:2379' }, 415],
     ['by GET', { ...own, method: 'GET' }, 405],
-    ['asked first what it allows', { ...own, method: 'OPTIONS' }, 405],
+    ['a CORS preflight request', { ...own, method: 'OPTIONS' }, 405],
     ['under a rebound name', { ...JSON_TYPE, host: 'evil.example:2379', origin: 'http://evil.example:2379' }, 421],
-  ])('%s', (_what, asked, status) => {
-    expect(rejectionOfCall(exchange(asked), new Set())?.status).toBe(status);
+  ])('%s', (_what, request, status) => {
+    expect(rejectionOfCall(exchange(request), new Set())?.status).toBe(status);
   });
 });
 
@@ -119,10 +119,10 @@ test('a level of the tree has each folder and key once, page by page, with one l
           };
           let from: Key = '';
           do {
-            const asked = { prefix, from, limit, folders: true };
+            const request = { prefix, from, limit, folders: true };
             const page = await childrenOf(
               firstKeysIn({ range: async (operation) => range(operation) }),
-              asked,
+              request,
               new SteppedClock(),
             );
             expect(page.children.length).toBeLessThanOrEqual(limit);
@@ -143,10 +143,10 @@ test('a search finds text anywhere in a name, but for names that begin with it, 
   const pages: (readonly Key[])[] = [];
   let from: Key = '';
   do {
-    const asked = { prefix: '', from, limit: 2, text: 'app' };
+    const request = { prefix: '', from, limit: 2, text: 'app' };
     const page = await keysWith(
       firstKeysIn({ range: async (operation) => store.range(operation) }),
-      asked,
+      request,
       new SteppedClock(),
     );
     pages.push(page.children.map((child) => ('key' in child ? child.key : '')));
@@ -181,7 +181,7 @@ test('others run between the looks for a level of the tree', async () => {
 
 test('a request is read, handled and responded to in separate event-loop iterations', async () => {
   const clock = new SteppedClock();
-  const turns: number[] = [];
+  const iterations: number[] = [];
   async function* body(): AsyncGenerator<Uint8Array> {}
   await new Promise<void>((resolve, reject) => {
     const options = {
@@ -189,8 +189,8 @@ test('a request is read, handled and responded to in separate event-loop iterati
       clock,
       onError: (_: string, error: unknown) => reject(error),
     };
-    const begin = (): object => ({ turn: turns.push(clock.delays.length) });
+    const begin = (): object => ({ iteration: iterations.push(clock.delays.length) });
     jsonCall(options, begin)({ ...exchange({}), body: body(), begin, write: () => true, end: resolve });
   });
-  expect(turns).toEqual([1, 2]);
+  expect(iterations).toEqual([1, 2]);
 });

@@ -117,8 +117,11 @@ test('the memory of incomplete requests is bounded for all clients together', as
 });
 
 test('a large response becomes JSON only as fast as its client reads', async () => {
-  const pairs = Array.from({ length: 200_000 }, (_, i) => ({ key: Buffer.from(`key ${i}`), value: Buffer.alloc(40) }));
-  const encodedResponse = pb.RangeResponse.encode({ kvs: pairs }).finish();
+  const keyValues = Array.from({ length: 200_000 }, (_, i) => ({
+    key: Buffer.from(`key ${i}`),
+    value: Buffer.alloc(40),
+  }));
+  const encodedResponse = pb.RangeResponse.encode({ kvs: keyValues }).finish();
   const over = signal();
   const handler: UnaryHandler = (_, call) => {
     call.onEnded(over.resolve);
@@ -129,7 +132,7 @@ test('a large response becomes JSON only as fast as its client reads', async () 
   const { port } = await serve('/etcdserverpb.KV/Range', { kind: 'unary', handler }, 1000, held);
   const [response] = (await once(post(port, '/v3/kv/range').end('{}'), 'response')) as [IncomingMessage];
   const { kvs } = JSON.parse(await text(response)) as { kvs: { key: string }[] };
-  expect(kvs.map(({ key }) => key)).toEqual(pairs.map(({ key }) => key.toString('base64')));
+  expect(kvs.map(({ key }) => key)).toEqual(keyValues.map(({ key }) => key.toString('base64')));
   await over.promise;
 });
 

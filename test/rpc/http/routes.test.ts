@@ -9,20 +9,20 @@ import { people } from '../../support/test-auth.ts';
 interface Setup {
   readonly member: FakeMember;
   readonly clock: SimulatedClock;
-  readonly told: string[];
+  readonly observed: string[];
   get(url: string, method?: string): Promise<HttpResponse>;
 }
 
 function setup(watcher: object = { id: 1 }): Setup {
   const member = new FakeMember();
   const clock = new SimulatedClock();
-  const told: string[] = [];
+  const observed: string[] = [];
   const routes = httpRoutes({
     member,
     clock,
     observer: {
-      health: (isHealthy) => told.push(`health ${isHealthy}`),
-      check: (type, name, isHealthy) => told.push(`${type} ${name} ${isHealthy}`),
+      health: (isHealthy) => observed.push(`health ${isHealthy}`),
+      check: (type, name, isHealthy) => observed.push(`${type} ${name} ${isHealthy}`),
     },
     metrics: async () => ({ contentType: 'text/x', text: 'up 1\n' }),
     watchers: () => [watcher],
@@ -31,7 +31,7 @@ function setup(watcher: object = { id: 1 }): Setup {
   return {
     member,
     clock,
-    told,
+    observed,
     async get(url, method = 'GET') {
       const [path = '', query = ''] = url.split('?');
       const handler = routes.get(path);
@@ -49,22 +49,22 @@ const WELL = { status: 200, body: '{"health":"true","reason":""}' };
 test('/health of a member that is well', async () => {
   const it = setup();
   expect(await it.get('/health')).toMatchObject(WELL);
-  expect(it.member.asked).toEqual(['readIndex', 'range']);
-  expect(it.told).toEqual(['health true']);
+  expect(it.member.calls).toEqual(['readIndex', 'range']);
+  expect(it.observed).toEqual(['health true']);
 });
 
-test('/health?serializable=true does not ask other members', async () => {
+test('/health?serializable=true sends no request to other members', async () => {
   const it = setup();
   it.member.now = { ...it.member.now, leader: 0n };
   expect(await it.get('/health?serializable=true')).toMatchObject(WELL);
-  expect(it.member.asked).toEqual(['range']);
+  expect(it.member.calls).toEqual(['range']);
 });
 
 test('/health without a leader', async () => {
   const it = setup();
   it.member.now = { ...it.member.now, leader: 0n };
   expect(await it.get('/health')).toMatchObject(ill('RAFT NO LEADER'));
-  expect(it.told).toEqual(['health false']);
+  expect(it.observed).toEqual(['health false']);
 });
 
 test('/health with alarms, and without those that are excluded', async () => {
@@ -162,14 +162,14 @@ test('/readyz names the failed check, and /livez is not affected', async () => {
     '[-]non_learner failed: the member is a learner',
     '[+]disk_writable ok',
   ]);
-  expect(it.told).toEqual(
+  expect(it.observed).toEqual(
     [
       'readyz data_corruption false',
       'readyz serializable_read true',
       'readyz linearizable_read false',
       'readyz non_learner false',
       'readyz disk_writable true',
-    ].sort((a, b) => it.told.indexOf(a) - it.told.indexOf(b)),
+    ].sort((a, b) => it.observed.indexOf(a) - it.observed.indexOf(b)),
   );
   expect(await it.get('/livez')).toMatchObject({ status: 200 });
 });

@@ -301,10 +301,10 @@ describe('clients that do not read', () => {
 
   test('a client that sends requests and reads nothing is disconnected at a limit', async () => {
     const large = Buffer.alloc(8 * 1024 * 1024);
-    let asked = 0;
+    let requests = 0;
     const held = new HeldBytes(HELD_BYTES);
     const response = unary(() => {
-      asked++;
+      requests++;
       return large;
     });
     const running = await fixture.serve({ [METHOD]: echo, [OTHER]: response }, { held });
@@ -315,9 +315,9 @@ describe('clients that do not read', () => {
     const raw = await attacker(running);
     raw.socket.pause();
     for (let call = 0; call < 100; call++) raw.call(2 * call + 1, OTHER, bytes(''));
-    while (asked * large.length < HELD_BYTES) await new Promise(setImmediate);
+    while (requests * large.length < HELD_BYTES) await new Promise(setImmediate);
     await expectServing(running);
-    expect(asked * large.length).toBeLessThan(HELD_BYTES + 4 * large.length);
+    expect(requests * large.length).toBeLessThan(HELD_BYTES + 4 * large.length);
     expect(held.bytes).toBeLessThan(2 * large.length);
     raw.socket.resume();
     await raw.closed();

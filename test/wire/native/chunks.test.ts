@@ -14,7 +14,7 @@ const PREFIX_BYTES = 5;
 function response(filling: number): Fragments {
   const kvs = Array.from({ length: 1000 }, () => new Uint8Array(200).fill(filling));
   const message = encodeResponse(HEADER, { kind: 'range', kvs, more: false, count: 1000, revision: 3 });
-  if (message instanceof Uint8Array) throw new Error('so large a response is in pieces');
+  if (message instanceof Uint8Array) throw new Error('so large a response is in chunks');
   return message;
 }
 

@@ -108,11 +108,11 @@ describe.each([
   });
 
   test('a conversation ends with a status after both sides have finished', async () => {
-    const answering = duplex((stream) => {
+    const responding = duplex((stream) => {
       stream.onMessage((message) => void stream.write(bytes(`${text(message)}!`)));
       stream.onHalfClose(() => stream.end({ code: Status.failedPrecondition, message: '100 % genug, für heute' }));
     });
-    const { port } = await fixture.serve({ [METHOD]: answering });
+    const { port } = await fixture.serve({ [METHOD]: responding });
     const { call, messages, end } = serveDuplex(open(port));
     for (const word of ['one', '', 'two']) call.write(bytes(word));
     call.end();
@@ -148,7 +148,7 @@ describe.each([
     const chunk = Buffer.alloc(16 * 1024, 'p');
     const count = 500;
     let sent = 0;
-    const telling = serverStream((stream) => {
+    const sending = serverStream((stream) => {
       const go = (): void => {
         while (sent < count) {
           sent++;
@@ -159,7 +159,7 @@ describe.each([
       stream.onWritable(go);
       go();
     });
-    const { port } = await fixture.serve({ [METHOD]: telling });
+    const { port } = await fixture.serve({ [METHOD]: sending });
     const first = signal();
     const { call, messages, end } = serveDuplex(open(port), first.resolve);
     call.pause();
@@ -194,13 +194,13 @@ describe.each([
   });
 
   test('a stopping server finishes open calls, and takes no more', async () => {
-    const asked = signal();
+    const requested = signal();
     const response = signal<Uint8Array>();
-    const slow = { kind: 'unary', handler: () => (asked.resolve(), response.promise) } as const;
+    const slow = { kind: 'unary', handler: () => (requested.resolve(), response.promise) } as const;
     const { port, server } = await fixture.serve({ [METHOD]: slow });
     const connection = open(port);
     const request = connection.unary(METHOD, bytes(''), LONG_MS);
-    await asked.promise;
+    await requested.promise;
     const closed = server.close(LONG_MS);
     while (connection.isOpen) await new Promise(setImmediate);
     await expect(connection.unary(METHOD, bytes(''), LONG_MS)).rejects.toThrow('takes no more calls');
@@ -289,7 +289,7 @@ describe('a scripted server', () => {
     ['compresses', Buffer.concat([greeting, data(compressed)]), 'compressed'],
     ['announces more than is taken', Buffer.concat([greeting, data(announced)]), 'too large'],
     ['ends without a status', Buffer.concat([greeting, data(bytes(''), FrameFlag.endStream)]), 'without a status'],
-    ['answers as HTTP', Buffer.concat([SETTINGS, frame(1, 5, 1, Buffer.of(0x8d))]), 'status 404 of HTTP'],
+    ['responds with plain HTTP', Buffer.concat([SETTINGS, frame(1, 5, 1, Buffer.of(0x8d))]), 'status 404 of HTTP'],
     ['resets the call', Buffer.concat([greeting, frame(3, 0, 1, Buffer.of(0, 0, 0, 2))]), 'has reset the call (2)'],
     [
       'refuses the stream',

@@ -33,7 +33,7 @@ async function dial(): Promise<RawHttp2> {
     {
       [METHOD]: echo,
       [OTHER]: duplex((stream) => stream.onMessage(() => void stream.write(bytes('heard')))),
-      '/test.Test/Refuses': duplex(() => {
+      '/test.Test/Rejects': duplex(() => {
         throw new RequestError('noLeader');
       }),
     },
@@ -86,7 +86,7 @@ describe('after its own end', () => {
 
 test('frames that were on their way when the server ended the stream are ignored', async () => {
   const raw = await dial();
-  for (let id = 1; id < 1000; id += 2) raw.call(id, id % 4 === 1 ? '/test.Test/Refuses' : '/none');
+  for (let id = 1; id < 1000; id += 2) raw.call(id, id % 4 === 1 ? '/test.Test/Rejects' : '/none');
   await raw.until(() => raw.resetOf(999) !== undefined);
   // The oldest are not known any more.
   for (const id of [1, 3, 997, 999])

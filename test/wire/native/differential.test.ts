@@ -17,7 +17,7 @@ import { bytes, duplex, echo, type MakeServer, serverStream, unary, WireFixture 
 const METHODS: Readonly<Record<string, Method>> = {
   '/t.T/Echo': echo,
   '/t.T/Later': unary(async (request) => [request, bytes('!')]),
-  '/t.T/Refuse': unary(() => {
+  '/t.T/Reject': unary(() => {
     throw new RequestError('compacted');
   }),
   '/t.T/Fail': unary(() => Promise.reject(new ProtocolError('nonsense: 100% of it, «all»\n'))),
@@ -158,7 +158,7 @@ test('conversations of all kinds have the same outcome', async () => {
 
 test('errors of the table, and texts that need an encoding', async () => {
   const body = [grpcMessage(bytes('x'))];
-  expect(await expectSame({ headers: { ':path': '/t.T/Refuse' }, body })).toMatchObject({
+  expect(await expectSame({ headers: { ':path': '/t.T/Reject' }, body })).toMatchObject({
     grpc: '11',
     message: 'etcdserver: mvcc: required revision has been compacted',
   });

@@ -62,15 +62,15 @@ const anyFrame = fc.oneof(
 );
 
 /** Splits at the given offsets, taken modulo what there is. */
-function cut(whole: Buffer, places: readonly number[]): Buffer[] {
-  const at = places.map((position) => position % (whole.length + 1)).sort((a, b) => a - b);
+function cut(whole: Buffer, offsets: readonly number[]): Buffer[] {
+  const at = offsets.map((position) => position % (whole.length + 1)).sort((a, b) => a - b);
   return [...at, whole.length].map((end, index) => Buffer.from(whole.subarray(at[index - 1] ?? 0, end)));
 }
 
 describe('frames', () => {
   test('are the same however the bytes are divided', () => {
     fc.assert(
-      fc.property(fc.array(anyFrame, { maxLength: 8 }), fc.array(fc.nat(), { maxLength: 40 }), (frames, places) => {
+      fc.property(fc.array(anyFrame, { maxLength: 8 }), fc.array(fc.nat(), { maxLength: 40 }), (frames, offsets) => {
         const encoded = frames.map(({ type, flags, streamId, payload, padding }) => {
           if (padding === null) return frame(type, flags, streamId, payload);
           const padded = Buffer.concat([Buffer.of(padding), payload, Buffer.alloc(padding)]);
@@ -78,7 +78,7 @@ describe('frames', () => {
         });
         const notes = new Notes();
         const parser = new FrameParser(notes);
-        for (const chunk of cut(Buffer.concat([PREFACE, ...encoded]), places))
+        for (const chunk of cut(Buffer.concat([PREFACE, ...encoded]), offsets))
           expect(parser.feed(chunk)).toBe(chunk.length);
         expect(notes.seen).toEqual(
           frames.map(({ type, flags, streamId, payload }) => ({

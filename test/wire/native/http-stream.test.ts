@@ -97,11 +97,11 @@ test('a body larger than the windows arrives whole, and does not delay small one
 });
 
 test('a request that is reset leaves nothing behind', async () => {
-  const asked = signal();
+  const requested = signal();
   const given = signal();
   const { port, clientPort } = await serve({
     '/late': async () => {
-      asked.resolve();
+      requested.resolve();
       await given.promise;
       return { status: 200, body: 'late' };
     },
@@ -111,7 +111,7 @@ test('a request that is reset leaves nothing behind', async () => {
   const session = dial(port);
   const late = session.request({ ':path': '/late' });
   late.on('error', () => {});
-  await asked.promise;
+  await requested.promise;
   late.close(constants.NGHTTP2_CANCEL);
   const large = session.request({ ':path': '/large' });
   large.on('error', () => {});

@@ -27,7 +27,7 @@ test.each([
   ['one small part', [1999]],
   ['parts in several slabs', [2047, UNCOPIED_BYTES_MIN - 1, 3, UNCOPIED_BYTES_MIN - 1, 5000]],
   ['small and large parts', [9, UNCOPIED_BYTES_MIN, 14, 70_001, 70_001, 3]],
-  ['more pieces than one writev takes', Array.from({ length: 1200 }, (_, i) => (i % 2 === 0 ? 9 : UNCOPIED_BYTES_MIN))],
+  ['more chunks than one writev takes', Array.from({ length: 1200 }, (_, i) => (i % 2 === 0 ? 9 : UNCOPIED_BYTES_MIN))],
 ])('outputs of %s arrive whole and in order when the socket runs full', async (_, parts) => {
   const output = new Output();
   for (let at = 0; at < MUCH.length; ) {

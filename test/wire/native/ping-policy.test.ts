@@ -35,9 +35,9 @@ test('a silent client gets a PING, and is disconnected if it stays silent', () =
     cut: () => received.push(`cut ${clock.now()}`),
   });
   clock.advance(50);
-  keepalive.heard();
+  keepalive.received();
   clock.advance(150);
-  keepalive.heard();
+  keepalive.received();
   clock.advance(119);
   expect(received).toEqual(['ping 200']);
   clock.advance(200);
@@ -47,7 +47,7 @@ test('a silent client gets a PING, and is disconnected if it stays silent', () =
 test('with an interval of 0 there are no PINGs', () => {
   const clock = new SimulatedClock();
   const never = (): never => {
-    throw new Error('nobody asked');
+    throw new Error('unexpected call');
   };
   const keepalive = new Keepalive(clock, { intervalMs: 0, timeoutMs: 20, ping: never, cut: never });
   expect(clock.nextAt()).toBeUndefined();

@@ -65,12 +65,12 @@ function open(port: number, options: Partial<ClientConnectionOptions> = {}): Cli
 }
 
 test('an error reaches a client whose window is used up', async () => {
-  const asked = signal();
+  const requested = signal();
   const fail = signal();
   const { server } = await fixture.serve({
     [METHOD]: unary(() => Buffer.alloc(2 * WINDOW_BYTES)),
     [OTHER]: unary(async () => {
-      asked.resolve();
+      requested.resolve();
       await fail.promise;
       throw new RequestError('emptyKey');
     }),
@@ -81,7 +81,7 @@ test('an error reaches a client whose window is used up', async () => {
   const request = (id: number, path: string): Buffer =>
     Buffer.concat([headersOf(id, path), frame(FrameType.data, FrameFlag.endStream, id, grpcMessage(bytes('')))]);
   socket.push(Buffer.concat([GREETING, request(1, OTHER), request(3, METHOD)]));
-  await asked.promise;
+  await requested.promise;
   // The last chunk that the window allows is on its way when the other call fails.
   while (Buffer.concat(socket.written).length < WINDOW_BYTES) await socket.takeOne();
   fail.resolve();
@@ -132,9 +132,9 @@ test('a client can end a call although the window is used up', async () => {
 });
 
 test('a connection without stream ids left finishes its calls', async () => {
-  const asked = signal();
+  const requested = signal();
   const response = signal<Uint8Array>();
-  const { port } = await fixture.serve({ [METHOD]: unary(() => (asked.resolve(), response.promise)) });
+  const { port } = await fixture.serve({ [METHOD]: unary(() => (requested.resolve(), response.promise)) });
   const closed = signal<string>();
   const connection = open(port, { firstStreamId: 2 ** 31 - 3, onClosed: closed.resolve });
   const requests = [connection.unary(METHOD, bytes('1'), 20_000)];
@@ -142,7 +142,7 @@ test('a connection without stream ids left finishes its calls', async () => {
   requests.push(connection.unary(METHOD, bytes('2'), 20_000));
   expect(connection.isOpen).toBe(false);
   expect(() => connection.call(METHOD, NOBODY)).toThrow('all its calls');
-  await asked.promise;
+  await requested.promise;
   response.resolve(bytes('served'));
   expect((await Promise.all(requests)).map(text)).toEqual(['served', 'served']);
   expect(await closed.promise).toContain('all its calls');

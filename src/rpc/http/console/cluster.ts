@@ -53,8 +53,8 @@ function reachOf(reported: Reported): { readonly isReachable: boolean; readonly 
 
 /** The replicas that follow a member. What a replica says about itself is untrusted, so only valid fields are taken. */
 export function followersOf({ replicas }: MemberReport): readonly Fields[] {
-  return replicas.map(({ introduction, revision }) => {
-    const { id, name, version, release, clientUrls } = fieldsIn(introduction);
+  return replicas.map(({ description, revision }) => {
+    const { id, name, version, release, clientUrls } = fieldsIn(description);
     const urls = Array.isArray(clientUrls) ? clientUrls.filter((url) => typeof url === 'string') : [];
     const addresses = { peerUrls: [], clientUrls: urls };
     const follows = { version: textOf(version), release: textOf(release), revision };

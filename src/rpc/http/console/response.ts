@@ -30,7 +30,7 @@ export function respond(
   headers: Readonly<Record<string, string>>,
   body: string | Uint8Array,
 ): void {
-  // Browsers take no notice of it without TLS, and complain.
+  // Without TLS, browsers ignore this header and log a warning.
   const opener = exchange.isEncrypted ? { 'Cross-Origin-Opener-Policy': 'same-origin' } : {};
   const length = { 'Content-Length': String(Buffer.byteLength(body)) };
   exchange.begin(status, { ...HEADERS, ...opener, ...headers, ...length });
