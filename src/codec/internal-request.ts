@@ -185,14 +185,14 @@ export function decodeInternalRequest(bytes: Bytes): InternalRequest | UnknownIn
   return kind === undefined ? { id, by, kind: 'unknown', field, request } : { id, by, kind, request };
 }
 
-interface Header {
+interface RequestHeader {
   readonly id: number;
   readonly by: Author;
 }
 
-const NO_HEADER: Header = { id: 0, by: NOBODY };
+const NO_HEADER: RequestHeader = { id: 0, by: NOBODY };
 
-function decodeHeader(reader: ProtoReader): Header {
+function decodeHeader(reader: ProtoReader): RequestHeader {
   let id = 0;
   let username = '';
   let authRevision = 0;

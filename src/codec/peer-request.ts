@@ -30,7 +30,7 @@ export interface StoreHash {
 }
 
 /** The remaining time of a lease in whole seconds; -1 if it does not exist. */
-export interface LeaseTime {
+export interface LeaseTtl {
   readonly ttl: number;
   readonly grantedTtl: number;
   readonly keys: readonly Key[];
@@ -39,7 +39,7 @@ export interface LeaseTime {
 export type PeerResponse =
   /** TTLs in the order of the request, 0 for a lease that does not exist. */
   | { readonly kind: 'renewedLeases'; readonly ttls: readonly number[] }
-  | { readonly kind: 'leaseTime'; readonly time: LeaseTime }
+  | { readonly kind: 'leaseTime'; readonly time: LeaseTtl }
   | { readonly kind: 'report'; readonly report: MemberReport }
   /** Undefined if the store cannot be hashed at the revision. */
   | { readonly kind: 'hash'; readonly hash: StoreHash | 'hashing' | undefined }
@@ -227,7 +227,7 @@ function readTtls(bytes: Bytes): readonly number[] {
   return ttls;
 }
 
-function readTime(bytes: Bytes): LeaseTime {
+function readTime(bytes: Bytes): LeaseTtl {
   let ttl = 0;
   let grantedTtl = 0;
   const keys: Key[] = [];

@@ -71,7 +71,7 @@ const FIELD = {
 } as const;
 
 /** All fields as read. Missing ones are zero or empty. */
-class Fields {
+class MessageFields {
   kind = 0;
   from = '';
   to = '';
@@ -191,7 +191,7 @@ export function decodeRaftMessage(bytes: Bytes): Message {
   return addressed(bodyOf(fields), from, to, term);
 }
 
-function bodyOf(fields: Fields): MessageBody {
+function bodyOf(fields: MessageFields): MessageBody {
   const { index, indexTerm, commit, round, requestId, flag, agreeIndex, agreeTerm, target, entries, proposals } =
     fields;
   const kind = KINDS[fields.kind - 1];
@@ -235,8 +235,8 @@ function bodyOf(fields: Fields): MessageBody {
   }
 }
 
-function readFields(bytes: Bytes): Fields {
-  const fields = new Fields();
+function readFields(bytes: Bytes): MessageFields {
+  const fields = new MessageFields();
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
     const { field } = reader;
@@ -363,7 +363,7 @@ function writeVerdict(writer: ProtoWriter, response: LeaderVerdict): void {
   writer.numberField(FIELD.index, response.index);
 }
 
-function verdictOf({ rejection, index, indexTerm }: Fields): LeaderVerdict {
+function verdictOf({ rejection, index, indexTerm }: MessageFields): LeaderVerdict {
   if (rejection === '') return { kind: 'appended', index, term: indexTerm };
   // An unknown reason, from a newer version, is still a rejection.
   return { kind: 'rejected', reason: REJECTIONS.find((known) => known === rejection) ?? 'noLeader' };

@@ -5,7 +5,7 @@
 
 import { hostname } from 'node:os';
 import { keyOf, messageOf } from '../base/index.ts';
-import type { Credentials } from '../replica/index.ts';
+import type { UpstreamUser } from '../replica/index.ts';
 import type { CredentialFiles, FlagFile } from '../tls/index.ts';
 import type { Environment } from './flags/environment.ts';
 import { variableOf } from './flags/flag-table.ts';
@@ -75,7 +75,7 @@ export interface ReplicaFlags {
   /** Prefixes of the keys to copy. Empty: all keys. */
   readonly prefixes: readonly string[];
   readonly copiesHistory: boolean;
-  readonly credentials: Credentials | undefined;
+  readonly credentials: UpstreamUser | undefined;
   readonly files: CredentialFiles;
   /** The flags that it shares with members, with its own defaults. */
   readonly rest: readonly string[];
@@ -171,7 +171,7 @@ function credentialsOf(
   passwordFile: string,
   environment: Environment,
   readFile: (path: string) => string,
-): Credentials | undefined {
+): UpstreamUser | undefined {
   if (user === '') return undefined;
   const colon = user.indexOf(':');
   if (colon >= 0) return { name: user.slice(0, colon), password: user.slice(colon + 1) };

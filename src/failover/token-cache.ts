@@ -15,7 +15,7 @@ export const NO_TOKEN = '';
 export type LoginResult = string | Error;
 
 /** Calls Auth/Authenticate. */
-export type Login = (password: string, done: (result: LoginResult) => void) => void;
+export type Authenticate = (password: string, done: (result: LoginResult) => void) => void;
 
 export interface TokenCacheOptions {
   readonly clock: FailoverClock;
@@ -29,7 +29,7 @@ export interface TokenCacheOptions {
 const FREE_REJECTIONS = 3;
 const BACKOFF_MS_FIRST = 500;
 
-interface Rejection {
+interface RejectedLogin {
   readonly password: string;
   readonly error: Error;
   readonly count: number;
@@ -41,7 +41,7 @@ export class TokenCache {
   #token: string | undefined;
   /** The callers that wait for the login in flight. */
   #waiting: ((result: LoginResult) => void)[] = [];
-  #rejection: Rejection | undefined;
+  #rejection: RejectedLogin | undefined;
 
   constructor(options: TokenCacheOptions) {
     this.#options = options;
@@ -53,7 +53,7 @@ export class TokenCache {
   }
 
   /** Passes the token to `done`, after a login if there is none. Throws what `password` throws. */
-  get(login: Login, done: (result: LoginResult) => void): void {
+  get(login: Authenticate, done: (result: LoginResult) => void): void {
     if (this.#token !== undefined) return done(this.#token);
     if (this.#waiting.length > 0) return void this.#waiting.push(done);
     const password = this.#options.password();

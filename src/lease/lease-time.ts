@@ -11,7 +11,7 @@
 
 import { LEASE_TIME_STEP_MS_MAX } from './limits.ts';
 
-export class LeaseTime {
+export class LeaseClock {
   #clockMs: number;
   #timeMs = 0;
 

@@ -23,7 +23,7 @@
 
 import { DeadlineHeap } from './deadline-heap.ts';
 import { LeaseRows } from './lease-rows.ts';
-import { LeaseTime } from './lease-time.ts';
+import { LeaseClock } from './lease-time.ts';
 import type { Lease, Leases } from './leases.ts';
 import { CHECKPOINT_INTERVAL_MS, EXPIRY_RETRY_MS, LEASE_ENDS_PER_SECOND_MAX } from './limits.ts';
 import { NO_ROW } from './row-index.ts';
@@ -56,7 +56,7 @@ const WRITTEN: Renewal = { kind: 'written' };
 
 export class Lessor {
   readonly #leases: Leases;
-  readonly #time: LeaseTime;
+  readonly #time: LeaseClock;
   readonly #extensionMs: number;
   readonly #timed = new LeaseRows(COLUMNS);
   /** The deadlines of these rows. */
@@ -69,7 +69,7 @@ export class Lessor {
   /** `extensionMs` is an election timeout. All times are milliseconds of a monotonic clock. */
   constructor(leases: Leases, nowMs: number, extensionMs: number) {
     this.#leases = leases;
-    this.#time = new LeaseTime(nowMs);
+    this.#time = new LeaseClock(nowMs);
     this.#extensionMs = extensionMs;
     this.#promoting = leases.all();
   }

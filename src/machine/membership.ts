@@ -119,7 +119,11 @@ export function encodeMembershipChange(change: MembershipChange): Bytes {
 /** No bytes: Raft itself has left a joint configuration, and the members stay. */
 export function decodeMembershipChange(bytes: Bytes): MembershipChange {
   if (bytes.length === 0) return { proposal: 0, added: [], removed: [] };
-  const { proposal, added, removed } = decodeJson(bytes) as { proposal: number; added: Json[]; removed: string[] };
+  const { proposal, added, removed } = decodeJson(bytes) as {
+    proposal: number;
+    added: MemberJson[];
+    removed: string[];
+  };
   return { proposal, added: added.map(memberFrom), removed: removed.map(BigInt) };
 }
 
@@ -129,11 +133,11 @@ export function encodeMembership(snapshot: MembershipSnapshot): Bytes {
 }
 
 export function decodeMembership(bytes: Bytes): MembershipSnapshot {
-  const { members, removed } = decodeJson(bytes) as { members: Json[]; removed: string[] };
+  const { members, removed } = decodeJson(bytes) as { members: MemberJson[]; removed: string[] };
   return { members: members.map(memberFrom), removed: removed.map(BigInt) };
 }
 
 /** A member with its id in decimal digits, because JSON numbers are too small for it. */
-type Json = Omit<ClusterMember, 'id'> & { readonly id: string };
+type MemberJson = Omit<ClusterMember, 'id'> & { readonly id: string };
 
-const memberFrom = ({ id, ...member }: Json): ClusterMember => ({ id: BigInt(id), ...member });
+const memberFrom = ({ id, ...member }: MemberJson): ClusterMember => ({ id: BigInt(id), ...member });

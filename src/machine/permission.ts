@@ -18,10 +18,10 @@ import type { Operation, PutOperation, TxnOperation } from '../mvcc/index.ts';
 import type { MachineRequest } from './request.ts';
 
 /** The keys of a lease; none if there is no such lease. */
-export type LeasedKeys = Pick<Leases, 'keysOf'>;
+export type KeysOfLeases = Pick<Leases, 'keysOf'>;
 
 /** Throws RequestError userEmpty, oldAuthRevision, permissionDenied or userNotFound. */
-export function checkRequest(auth: AuthStore, author: Author, request: MachineRequest, leased: LeasedKeys): void {
+export function checkRequest(auth: AuthStore, author: Author, request: MachineRequest, leased: KeysOfLeases): void {
   if (author === 'member' || !auth.enabled) return;
   if (isAuthRequest(request)) {
     // An authentication identifies the user by itself. Its password was compared at one revision, and the store may
@@ -58,14 +58,14 @@ export function checkTxnRead(auth: AuthStore, caller: Caller, txn: TxnOperation)
   if (auth.enabled) new OperationCheck(auth, caller, NO_LEASES).check(txn);
 }
 
-const NO_LEASES: LeasedKeys = new Leases();
+const NO_LEASES: KeysOfLeases = new Leases();
 
 class OperationCheck {
   readonly #auth: AuthStore;
   readonly #caller: Caller;
-  readonly #leased: LeasedKeys;
+  readonly #leased: KeysOfLeases;
 
-  constructor(auth: AuthStore, caller: Caller, leased: LeasedKeys) {
+  constructor(auth: AuthStore, caller: Caller, leased: KeysOfLeases) {
     this.#auth = auth;
     this.#caller = caller;
     this.#leased = leased;

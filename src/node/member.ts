@@ -2,7 +2,7 @@
 
 import type { Author, AuthStore } from '../auth/index.ts';
 import type { Bytes, Clock, ErrorCode, KeysInOrder } from '../base/index.ts';
-import type { InternalKind, LeaseTime } from '../codec/index.ts';
+import type { InternalKind, LeaseTtl } from '../codec/index.ts';
 import type { Leases } from '../lease/index.ts';
 import type {
   Alarm,
@@ -20,7 +20,7 @@ import type { DiskStatus } from './quota/disk-space.ts';
 import type { ResponseBudget } from './read/response-budget.ts';
 import type { RepairStatus } from './repair/repair-journal.ts';
 
-export type { LeaseTime } from '../codec/index.ts';
+export type { LeaseTtl } from '../codec/index.ts';
 export type { Alarm, AlarmResult, ClusterMember, LeaseGrantResult } from '../machine/index.ts';
 export type { DiskStatus } from './quota/disk-space.ts';
 
@@ -113,7 +113,7 @@ export interface LeaseAccess {
   revoke(id: bigint, by: Author, caller?: Proposal['caller']): Promise<number>;
   /** Renews each lease. Resolves to the TTLs, 0 for a lease that does not exist. */
   renew(ids: readonly bigint[]): Promise<readonly number[]>;
-  timeOf(id: bigint): Promise<LeaseTime>;
+  timeOf(id: bigint): Promise<LeaseTtl>;
   /** The ids of all leases, as a view: each loop over it sees those of its time. */
   list(): Promise<Iterable<bigint>>;
   /** The keys attached to a lease, as this member has applied them. */

@@ -51,16 +51,16 @@ export function channelOpener(clock: Clock, tls?: PeerTls, responseBytesMax: num
   };
 }
 
-type Address = { readonly path: string } | { readonly host: string; readonly port: number };
+type SocketAddress = { readonly path: string } | { readonly host: string; readonly port: number };
 
 /** A Unix socket's path begins where a URL has its host. It is taken as written, as the listening side does. */
-function addressOf(text: string, { hostname, port, protocol }: URL): Address {
+function addressOf(text: string, { hostname, port, protocol }: URL): SocketAddress {
   if (protocol.startsWith('unix')) return { path: text.replace(/^unixs?:(?:\/\/)?/i, '') };
   const usual = protocol === 'https:' ? 443 : 80;
   return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? usual : Number(port) };
 }
 
-function secured(address: Address, tls: PeerTls | undefined): Socket {
+function secured(address: SocketAddress, tls: PeerTls | undefined): Socket {
   if (tls === undefined) throw new TypeError('there are no credentials for TLS');
   const socket = connectTls({
     ...address,

@@ -10,7 +10,7 @@ import { assert, type Bytes, type Clock, type Logger, type Prng } from '../base/
 import { encodeAddressedRequest, encodeRaftMessage } from '../codec/index.ts';
 import type { MemberId, Message, MessageOf } from '../raft/index.ts';
 import type { OpenChannel } from './channel.ts';
-import { helloTo, type Identity } from './hello.ts';
+import { helloTo, type MemberIdentity } from './hello.ts';
 import { PEER_MESSAGE_BYTES_MAX, SNAPSHOTS_SENT_AT_ONCE_MAX } from './limits.ts';
 import type { PeerObserver } from './observer.ts';
 import { PeerLink } from './peer-link.ts';
@@ -45,7 +45,7 @@ const BULK: ReadonlySet<Message['kind']> = new Set(['appendEntries', 'propose'])
 
 export class GrpcPeers implements PeerTransport {
   readonly #options: GrpcPeersOptions;
-  readonly #identity: Identity;
+  readonly #identity: MemberIdentity;
   readonly #logger: Logger;
   readonly #links = new Map<MemberId, PeerLink>();
   readonly #requestChannels = new Map<MemberId, RequestChannel>();

@@ -22,7 +22,7 @@ export const MEMBERS_METHOD = '/watchraftpb.Peer/Members';
 export const REQUEST_METHOD = '/watchraftpb.Peer/Ask';
 
 /** Who this member is. */
-export interface Identity {
+export interface MemberIdentity {
   readonly clusterId: bigint;
   readonly memberId: MemberId;
   /** This member's peer URLs. */
@@ -31,7 +31,7 @@ export interface Identity {
   readonly hasEmptyLog?: (() => boolean) | undefined;
 }
 
-export function helloTo(to: MemberId, identity: Identity): PeerHello {
+export function helloTo(to: MemberId, identity: MemberIdentity): PeerHello {
   const { clusterId, memberId, urls = [], hasEmptyLog } = identity;
   const emptyLog = hasEmptyLog?.() === true;
   const from = memberIdOf(memberId);
@@ -43,7 +43,7 @@ const MISMATCH_REMEDY =
   'Start the one whose data nobody needs with an empty --data-dir and the flags of the other';
 
 /** What is wrong with this hello; undefined if it is valid. */
-export function helloProblem(hello: PeerHello, { clusterId, memberId }: Identity): string | undefined {
+export function helloProblem(hello: PeerHello, { clusterId, memberId }: MemberIdentity): string | undefined {
   const { protocol } = hello;
   if (protocol !== PEER_PROTOCOL) return `peer protocol ${protocol} is not known here, only ${PEER_PROTOCOL}`;
   if (hello.clusterId !== clusterId) {

@@ -13,7 +13,7 @@ import { type Bytes, type Clock, fraction, type Logger, type Prng, type Timer } 
 import { encodePeerFrame } from '../codec/index.ts';
 import type { MemberId } from '../raft/index.ts';
 import type { OpenChannel } from './channel.ts';
-import { helloTo, type Identity } from './hello.ts';
+import { helloTo, type MemberIdentity } from './hello.ts';
 import { Lane, type Load, NO_LOAD } from './lane.ts';
 import {
   BULK_QUEUE_BYTES_MAX,
@@ -35,7 +35,7 @@ import type { Exclusion } from './transport.ts';
 import { UnackedFrames } from './unacked-frames.ts';
 
 export interface PeerLinkOptions {
-  readonly identity: Identity;
+  readonly identity: MemberIdentity;
   readonly peer: MemberId;
   readonly urls: readonly string[];
   readonly openChannel: OpenChannel;

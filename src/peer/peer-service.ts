@@ -17,9 +17,9 @@ import type { MemberId } from '../raft/index.ts';
 import type { CallContext, DuplexStream, Method } from '../wire/index.ts';
 import {
   helloProblem,
-  type Identity,
   MEMBERS_METHOD,
   MESSAGES_METHOD,
+  type MemberIdentity,
   REQUEST_METHOD,
   SNAPSHOT_METHOD,
   STATE_METHOD,
@@ -54,7 +54,7 @@ export interface PeerServiceOptions {
 /** The server must accept messages of PEER_REQUEST_BYTES_MAX. */
 export function peerMethods(options: PeerServiceOptions): ReadonlyMap<string, Method> {
   const { clusterId, memberId, receiver, members, clock, observer } = options;
-  const identity: Identity = { clusterId, memberId };
+  const identity: MemberIdentity = { clusterId, memberId };
   const logger = options.logger.named('peer');
   const logThrottle = new LogThrottle(clock);
   const receiving = new Set<IncomingSnapshot>();

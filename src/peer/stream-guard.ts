@@ -6,13 +6,13 @@ import { type Logger, Status } from '../base/index.ts';
 import { type PeerHello, ProtocolError, raftId } from '../codec/index.ts';
 import type { MemberId, Message } from '../raft/index.ts';
 import type { CallContext, DuplexStream } from '../wire/index.ts';
-import { envelopeProblem, exclusionEnd, helloProblem, type Identity } from './hello.ts';
+import { envelopeProblem, exclusionEnd, helloProblem, type MemberIdentity } from './hello.ts';
 import type { LogThrottle } from './log-throttle.ts';
 import type { PeerObserver } from './observer.ts';
 import type { PeerAddress, PeerReceiver } from './transport.ts';
 
 export interface StreamGuardOptions {
-  readonly identity: Identity;
+  readonly identity: MemberIdentity;
   readonly stream: DuplexStream;
   readonly call: CallContext;
   readonly logger: Logger;

@@ -11,7 +11,7 @@
 
 import { assert } from '../base/index.ts';
 
-interface Sent {
+interface SentAppend {
   readonly lastIndex: number;
   readonly bytes: number;
 }
@@ -20,7 +20,7 @@ export class Inflight {
   readonly #messagesMax: number;
   readonly #bytesMax: number;
   /** Oldest first. The bound on messages keeps it short. */
-  #sent: Sent[] = [];
+  #sent: SentAppend[] = [];
   #bytes = 0;
 
   constructor(messagesMax: number, bytesMax: number) {

@@ -149,23 +149,23 @@ export type MessageBody =
   | ReadIndexResponse;
 
 /** From, to, and the sender's term. */
-export interface Envelope {
+export interface MessageHeader {
   readonly from: MemberId;
   readonly to: MemberId;
   readonly term: number;
 }
 
-export type Message = Envelope & MessageBody;
+export type Message = MessageHeader & MessageBody;
 
 /** The message of one kind. */
-export type MessageOf<Kind extends MessageBody['kind']> = Envelope & Extract<MessageBody, { kind: Kind }>;
+export type MessageOf<Kind extends MessageBody['kind']> = MessageHeader & Extract<MessageBody, { kind: Kind }>;
 
 /**
  * Turns the body itself into the message, without a copy. Before Node 22, V8 gives each object that is spread and
  * extended a hidden class of its own. That took 7 us a message, and slowed down everything that reads messages.
  */
 export function addressed(body: MessageBody, from: MemberId, to: MemberId, term: number): Message {
-  const message = body as MessageBody & { -readonly [Field in keyof Envelope]: Envelope[Field] };
+  const message = body as MessageBody & { -readonly [Field in keyof MessageHeader]: MessageHeader[Field] };
   message.from = from;
   message.to = to;
   message.term = term;

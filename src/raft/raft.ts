@@ -32,7 +32,7 @@ import { onAppendEntries, onHeartbeat, onInstallSnapshot } from './follower.ts';
 import type { MemberId } from './member-id.ts';
 import type { Message, MessageOf, Proposal, RequestId } from './message.ts';
 import { onPropose, onProposeResponse, type ProposeResult, propose } from './proposal.ts';
-import type { Ready, SoftState, Status, Stored, Write } from './ready.ts';
+import type { RaftStatus, Ready, SoftState, Stored, Write } from './ready.ts';
 import {
   checkQuorum,
   onAppendEntriesAccepted,
@@ -322,7 +322,7 @@ export class Raft {
     return this.#state.log.termAt(index);
   }
 
-  status(): Status {
+  status(): RaftStatus {
     const { id, term, vote, leader, log, configuration, configurations, standing } = this.#state;
     const progress = standing.role === 'leader' ? [...standing.progress] : [];
     return {

@@ -62,10 +62,10 @@ export interface Write {
   readonly hardState: HardState | undefined;
 }
 
-export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
+export type RaftRole = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 export interface SoftState {
-  readonly role: Role;
+  readonly role: RaftRole;
   readonly term: number;
   readonly leader: MemberId | undefined;
 }
@@ -122,9 +122,9 @@ export interface MemberProgress {
 }
 
 /** A member's state, for status requests, metrics and traces. */
-export interface Status {
+export interface RaftStatus {
   readonly id: MemberId;
-  readonly role: Role;
+  readonly role: RaftRole;
   readonly term: number;
   readonly vote: MemberId | undefined;
   readonly leader: MemberId | undefined;

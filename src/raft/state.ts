@@ -64,7 +64,7 @@ export interface RaftOptions {
 }
 
 /** Requests sent to the leader, each with the tick it was sent at, oldest first. */
-type Forwarded = Map<RequestId, number>;
+type ForwardedRequests = Map<RequestId, number>;
 
 const REQUEST_IDS_PER_START = 2 ** 20;
 
@@ -97,8 +97,8 @@ export class RaftState {
   reads: ReadOutcome[] = [];
   proposals: ForwardOutcome[] = [];
 
-  readonly forwardedReads: Forwarded = new Map();
-  readonly forwardedProposals: Forwarded = new Map();
+  readonly forwardedReads: ForwardedRequests = new Map();
+  readonly forwardedProposals: ForwardedRequests = new Map();
   #ticks = 0;
   #requestId: RequestId;
 
@@ -223,7 +223,7 @@ export class RaftState {
   }
 
   /** Records a request to the leader. */
-  noteForwarded(forwarded: Forwarded, requestId: RequestId): void {
+  noteForwarded(forwarded: ForwardedRequests, requestId: RequestId): void {
     forwarded.set(requestId, this.#ticks);
   }
 

@@ -13,6 +13,7 @@ import {
   type FoundKey,
   firstKeysIn,
   followersOf,
+  type JsonFields,
   type JsonHandler,
   leasePageOf,
   methodFor,
@@ -44,8 +45,6 @@ const MEMBER_LIST = '/etcdserverpb.Cluster/MemberList';
 
 /** How etcd's Status names an alarm. Listing the alarms would add an entry to etcd's log each time. */
 const ALARM = /memberID:(\d+) alarm:(NOSPACE|CORRUPT)/g;
-
-type Json = Readonly<Record<string, unknown>>;
 
 export function replicaConsoleCalls(options: ReplicaConsoleOptions): ReadonlyMap<string, JsonHandler> {
   const { accounting, clock, replica } = options;
@@ -91,7 +90,7 @@ export function replicaConsoleCalls(options: ReplicaConsoleOptions): ReadonlyMap
   ]);
 }
 
-async function clusterAsSeen(options: ReplicaConsoleOptions, call: CallContext): Promise<Json> {
+async function clusterAsSeen(options: ReplicaConsoleOptions, call: CallContext): Promise<JsonFields> {
   const { clock, isReadOnly, replica } = options;
   const { member, state, watchable } = replica;
   const id = member.memberId.toString(16);
@@ -109,12 +108,12 @@ async function clusterAsSeen(options: ReplicaConsoleOptions, call: CallContext):
     isReachable: true,
     report,
   };
-  const members = distinct([...followersOf(report), ...(seen['members'] as readonly Json[]), own]);
+  const members = distinct([...followersOf(report), ...(seen['members'] as readonly JsonFields[]), own]);
   return { ...seen, servedBy: id, isReadOnly, members };
 }
 
 /** The cluster without this replica. */
-async function upstreamAsSeen(options: ReplicaConsoleOptions, call: CallContext): Promise<Json> {
+async function upstreamAsSeen(options: ReplicaConsoleOptions, call: CallContext): Promise<JsonFields> {
   const { replica, upstream } = options;
   const { member, permissions } = replica;
   const here = {
@@ -135,7 +134,7 @@ async function upstreamAsSeen(options: ReplicaConsoleOptions, call: CallContext)
   return { ...here, ...(await etcdAsSeen(upstream, call)) };
 }
 
-async function etcdAsSeen(upstream: Upstream, call: CallContext): Promise<Json> {
+async function etcdAsSeen(upstream: Upstream, call: CallContext): Promise<JsonFields> {
   const send = (name: string): Promise<Uint8Array> => callUpstream(upstream, name, EMPTY_BYTES, call);
   // Some releases of etcd allow Status to root alone. Others then see the members without the leader and the alarms.
   const statusIfPermitted = send(STATUS_METHOD).catch((error: unknown) => {
@@ -161,7 +160,7 @@ async function etcdAsSeen(upstream: Upstream, call: CallContext): Promise<Json> 
 
 async function leasesAsSeen(
   { clock, upstream }: ReplicaConsoleOptions,
-  fields: Json,
+  fields: JsonFields,
   call: CallContext,
 ): Promise<unknown> {
   const seen = await callWatchraft(upstream, 'leases', fields, call);
@@ -172,7 +171,7 @@ async function leasesAsSeen(
 /** For keys that are not copied. */
 async function childrenUpstream(
   { clock, upstream }: ReplicaConsoleOptions,
-  fields: Json,
+  fields: JsonFields,
   call: CallContext,
 ): Promise<unknown> {
   const firstOf = async (range: KeyRange, limit: number): Promise<readonly FoundKey[]> => {
@@ -187,12 +186,12 @@ async function childrenUpstream(
 async function callWatchraft(
   upstream: Upstream,
   name: string,
-  fields: Json,
+  fields: JsonFields,
   call: CallContext,
-): Promise<Json | undefined> {
+): Promise<JsonFields | undefined> {
   try {
     const response = await callUpstream(upstream, methodFor(name), Buffer.from(JSON.stringify(fields)), call);
-    return JSON.parse(Buffer.from(response).toString('utf8')) as Json;
+    return JSON.parse(Buffer.from(response).toString('utf8')) as JsonFields;
   } catch (error) {
     if (error instanceof CallError && error.status.code === Status.unimplemented) return undefined;
     throw error;

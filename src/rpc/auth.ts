@@ -10,6 +10,7 @@
  */
 
 import { randomInt } from 'node:crypto';
+import type { Caller } from '../auth/index.ts';
 import { type Bytes, type Clock, RequestError, STEP_RECORDS, Status } from '../base/index.ts';
 import {
   encodeAuthenticate,
@@ -157,7 +158,7 @@ class AuthService {
   }
 
   /** Undefined if users have changed since the password was compared. */
-  async #simpleToken(checked: ReturnType<Member['auth']['callerNamed']>): Promise<string | undefined> {
+  async #simpleToken(checked: Caller): Promise<string | undefined> {
     let letters = '';
     for (let i = 0; i < TOKEN_LETTERS; i++) letters += LETTERS.charAt(randomInt(LETTERS.length));
     const request = encodeAuthenticate(checked.username, letters);

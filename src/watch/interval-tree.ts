@@ -21,12 +21,12 @@ export interface Interval {
   readonly end: Key;
 }
 
-class Node<T> implements Interval {
+class IntervalNode<T> implements Interval {
   begin: Key;
   end: Key;
   value: T;
-  left: Node<T> | undefined = undefined;
-  right: Node<T> | undefined = undefined;
+  left: IntervalNode<T> | undefined = undefined;
+  right: IntervalNode<T> | undefined = undefined;
   height = 1;
   maxEnd: Key;
 
@@ -38,7 +38,7 @@ class Node<T> implements Interval {
   }
 }
 
-type Tree<T> = Node<T> | undefined;
+type Tree<T> = IntervalNode<T> | undefined;
 
 function compare(a: Interval, b: Interval): number {
   if (a.begin !== b.begin) return a.begin < b.begin ? -1 : 1;
@@ -51,7 +51,7 @@ function heightOf<T>(tree: Tree<T>): number {
 }
 
 /** Recomputes a node's height and maxEnd after one of its subtrees has changed. */
-function update<T>(node: Node<T>): void {
+function update<T>(node: IntervalNode<T>): void {
   const { left, right } = node;
   node.height = Math.max(heightOf(left), heightOf(right)) + 1;
   let maxEnd = node.end;
@@ -60,7 +60,7 @@ function update<T>(node: Node<T>): void {
   node.maxEnd = maxEnd;
 }
 
-function rotateRight<T>(node: Node<T>, left: Node<T>): Node<T> {
+function rotateRight<T>(node: IntervalNode<T>, left: IntervalNode<T>): IntervalNode<T> {
   node.left = left.right;
   left.right = node;
   update(node);
@@ -68,7 +68,7 @@ function rotateRight<T>(node: Node<T>, left: Node<T>): Node<T> {
   return left;
 }
 
-function rotateLeft<T>(node: Node<T>, right: Node<T>): Node<T> {
+function rotateLeft<T>(node: IntervalNode<T>, right: IntervalNode<T>): IntervalNode<T> {
   node.right = right.left;
   right.left = node;
   update(node);
@@ -80,7 +80,7 @@ function rotateLeft<T>(node: Node<T>, right: Node<T>): Node<T> {
  * Returns the root of the subtree after its two sides differ in height by at most one again. They differed by at most
  * two.
  */
-function balance<T>(node: Node<T>): Node<T> {
+function balance<T>(node: IntervalNode<T>): IntervalNode<T> {
   const { left, right } = node;
   const tilt = heightOf(left) - heightOf(right);
   if (left !== undefined && tilt > 1) {
@@ -98,7 +98,7 @@ function balance<T>(node: Node<T>): Node<T> {
   return node;
 }
 
-function insertNode<T>(tree: Tree<T>, fresh: Node<T>): Node<T> {
+function insertNode<T>(tree: Tree<T>, fresh: IntervalNode<T>): IntervalNode<T> {
   if (tree === undefined) return fresh;
   if (compare(fresh, tree) < 0) tree.left = insertNode(tree.left, fresh);
   else tree.right = insertNode(tree.right, fresh);
@@ -106,7 +106,7 @@ function insertNode<T>(tree: Tree<T>, fresh: Node<T>): Node<T> {
 }
 
 /** Removes the leftmost node and hands it to `taken`. */
-function removeFirst<T>(tree: Node<T>, taken: (first: Node<T>) => void): Tree<T> {
+function removeFirst<T>(tree: IntervalNode<T>, taken: (first: IntervalNode<T>) => void): Tree<T> {
   if (tree.left === undefined) {
     taken(tree);
     return tree.right;
@@ -160,7 +160,7 @@ export class IntervalTree<T> {
       present.value = value;
       return previous;
     }
-    this.#root = insertNode(this.#root, new Node(interval.begin, interval.end, value));
+    this.#root = insertNode(this.#root, new IntervalNode(interval.begin, interval.end, value));
     return undefined;
   }
 

@@ -38,7 +38,7 @@ export function progress(states: WatcherStates, watcher: Watcher): void {
 }
 
 /** One iteration over the watchers of a stream. */
-interface Round {
+interface ProgressRound {
   readonly left: Iterator<Watcher>;
   /** Another request has come. Watchers that were visited before it need another round. */
   isRequestedAgain: boolean;
@@ -50,7 +50,7 @@ export class ProgressRequests {
   readonly #clock: Clock;
   readonly #visitedMax: number;
   /** Served round-robin. */
-  readonly #rounds = new Map<WatcherStream, Round>();
+  readonly #rounds = new Map<WatcherStream, ProgressRound>();
   #nextStep: Timer | undefined = undefined;
 
   constructor(states: WatcherStates, clock: Clock, visitedMax: number) {

@@ -6,7 +6,7 @@ import { decodeRange } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { ReplicaAuthorizer } from '../../src/replica/auth/authorizer.ts';
 import { FRESH_MS, RELIED_MS } from '../../src/replica/auth/caller-permissions.ts';
-import { Identity } from '../../src/replica/auth/identity.ts';
+import { CallerIdentity } from '../../src/replica/auth/identity.ts';
 import { CALLERS_MAX, UpstreamPermissions } from '../../src/replica/auth/permissions.ts';
 import { WATCHED_MAX, WatchedRanges } from '../../src/replica/auth/watched-ranges.ts';
 import { EVERYTHING } from '../../src/replica/upstream/messages.ts';
@@ -44,7 +44,7 @@ class World {
   authRevision = 7;
   userReads = 0;
   readonly #upstream = {
-    identity: new Identity(false),
+    identity: new CallerIdentity(false),
     now: async () => (this.#reach(), { clusterId: 1n, revision: 1, term: 1 }),
     token: async () => jwtOf('replica', this.authRevision),
     call: async (path: string, request: Bytes) => this.#respond(REPLICA, path, request),

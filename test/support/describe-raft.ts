@@ -10,7 +10,7 @@ import { type Bytes, unreachable } from '../../src/base/index.ts';
 import type { Configuration } from '../../src/raft/configuration.ts';
 import type { Entry, Position } from '../../src/raft/entry.ts';
 import type { LeaderVerdict, Message } from '../../src/raft/message.ts';
-import type { ForwardOutcome, HardState, MemberProgress, Ready, SoftState, Status } from '../../src/raft/ready.ts';
+import type { ForwardOutcome, HardState, MemberProgress, RaftStatus, Ready, SoftState } from '../../src/raft/ready.ts';
 
 /** Longer data is cut in a line. */
 const DATA_CHARACTERS_MAX = 16;
@@ -149,7 +149,7 @@ export function describeProgress(progress: MemberProgress): string {
 }
 
 /** One line for the member, and one for each of those it leads. */
-export function describeStatus(status: Status): string[] {
+export function describeStatus(status: RaftStatus): string[] {
   const { id, role, term, vote, leader, offset, applied, commit, stable, lastIndex, configuration } = status;
   const transfer = status.transferee === undefined ? '' : `, handing over to ${status.transferee}`;
   return [

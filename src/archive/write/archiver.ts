@@ -12,7 +12,7 @@
 import { once } from 'node:events';
 import { type Bytes, type Clock, type Logger, Status } from '../../base/index.ts';
 import { LogThrottle } from '../../peer/index.ts';
-import { type Connection, isStaleToken, type Upstream } from '../../replica/index.ts';
+import { isStaleToken, type Upstream, type UpstreamConnection } from '../../replica/index.ts';
 import { CallError } from '../../wire/index.ts';
 import type { Catalog } from '../catalog.ts';
 import { encodeDocument, type HistoryEnd, type HistoryStart } from '../format/documents.ts';
@@ -64,7 +64,7 @@ type ErrorSource = 'target' | 'upstream' | 'base';
 interface Current {
   readonly writer: HistoryWriter;
   /** The connection on which the cluster is known to have this history. */
-  verified: Connection | undefined;
+  verified: UpstreamConnection | undefined;
   /** The time of the newest base from which the tip can be restored. */
   baseTime: number | undefined;
   /** The cluster's revision at some recent times, oldest first. */
@@ -219,7 +219,7 @@ export class Archiver {
     return this.#continueFrom(tip, baseTimeFor(catalog, history, tip.revision));
   }
 
-  async #startHistory(connection: Connection, reason: HistoryStart['reason']): Promise<Current> {
+  async #startHistory(connection: UpstreamConnection, reason: HistoryStart['reason']): Promise<Current> {
     const { signal } = this.#stopping;
     await this.#changed.until(() => this.#firstBase === undefined, signal);
     const base = await downloadBase({ ...this.#options, connection, signal });
@@ -253,7 +253,7 @@ export class Archiver {
     return this.#current;
   }
 
-  async #follow(connection: Connection, current: Current, leases: LeaseTtls): Promise<Break> {
+  async #follow(connection: UpstreamConnection, current: Current, leases: LeaseTtls): Promise<Break> {
     const { upstream, clock, logger, catchUpRevisionsMax } = this.#options;
     const { signal } = this.#stopping;
     const { writer } = current;

@@ -15,7 +15,7 @@ import {
   type Timer,
 } from '../../base/index.ts';
 import { ProtoReader } from '../../codec/index.ts';
-import type { Connection, Upstream } from '../../replica/index.ts';
+import type { Upstream, UpstreamConnection } from '../../replica/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 import { BoltReader, decodeRevisionKey } from '../../snapshot/index.ts';
 import { CallError } from '../../wire/index.ts';
@@ -38,7 +38,7 @@ export interface BaseSnapshot extends Tip {
 
 export interface DownloadOptions {
   readonly upstream: Upstream;
-  readonly connection: Connection;
+  readonly connection: UpstreamConnection;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }

@@ -6,7 +6,7 @@
  */
 
 import { type Clock, STEP_BYTES } from '../../base/index.ts';
-import { CompactedUpstreamError, type Connection, type Upstream, UpstreamWatch } from '../../replica/index.ts';
+import { CompactedUpstreamError, type Upstream, type UpstreamConnection, UpstreamWatch } from '../../replica/index.ts';
 import { type Change, changeOf, type Revision } from '../format/changes.ts';
 import type { Point } from '../format/file-name.ts';
 import { type Fingerprint, fingerprintOf, NO_CHANGES } from '../format/fingerprint.ts';
@@ -23,7 +23,7 @@ export type Break = 'compacted' | 'restored' | 'behind';
 
 export interface FollowOptions {
   readonly upstream: Upstream;
-  readonly connection: Connection;
+  readonly connection: UpstreamConnection;
   readonly leases: LeaseTtls;
   readonly clock: Clock;
   readonly signal: AbortSignal;

@@ -11,7 +11,7 @@ import {
   encodeLeaseGrant,
   encodeLeaseRevoke,
   encodePeerRequest,
-  type LeaseTime,
+  type LeaseTtl,
   type PeerLeaseRequest,
   type PeerResponse,
   raftId,
@@ -108,7 +108,7 @@ export class LeaseCalls implements LeaseAccess {
   }
 
   /** Rejects like renew. */
-  async timeOf(id: bigint): Promise<LeaseTime> {
+  async timeOf(id: bigint): Promise<LeaseTtl> {
     const response = await this.#callLeader({ kind: 'leaseTime', id, withKeys: false });
     if (response.kind === 'leaseTime') return response.time;
     throw new Error(`the response to a time-to-live request was ${response.kind}`);

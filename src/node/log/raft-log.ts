@@ -20,9 +20,9 @@ import type {
   MessageOf,
   Position,
   Raft,
+  RaftStatus,
   Ready,
   SnapshotMark,
-  Status,
   TransferResult,
   Write,
 } from '../../raft/index.ts';
@@ -170,7 +170,7 @@ export class RaftLog implements ReplicatedLog {
     return result;
   }
 
-  status(): Status {
+  status(): RaftStatus {
     return this.#raft.status();
   }
 

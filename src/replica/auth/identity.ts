@@ -15,7 +15,7 @@ import { type Clock, EMPTY_BYTES, ERRORS, type ErrorCode } from '../../base/inde
 import { etcdserverpb } from '../../gen/etcd.js';
 import { GUARD_TABLE } from '../../rpc/index.ts';
 import { type CallContext, CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
-import { type Connection, callUnary, isUnavailable } from '../upstream/connection.ts';
+import { callUnary, isUnavailable, type UpstreamConnection } from '../upstream/connection.ts';
 
 const PLACEHOLDER = 'nobody';
 const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
@@ -26,7 +26,7 @@ const LAST_REJECTING: Readonly<Record<string, number>> = { '3.4': 27, '3.5': 9 }
 const NO_METADATA: CallMetadata = new Map();
 const PLACEHOLDER_METADATA: CallMetadata = new Map([['token', PLACEHOLDER]]);
 
-export class Identity {
+export class CallerIdentity {
   /** The metadata that is sent for callers without a token. */
   readonly nobody: CallMetadata;
   readonly #showsCertificate: boolean;
@@ -63,7 +63,7 @@ export class Identity {
 }
 
 /** Whether the member is an etcd that rejects the placeholder while auth is off. Rejects if it does not respond. */
-export async function rejectsPlaceholder(connection: Connection, clock: Clock): Promise<boolean> {
+export async function rejectsPlaceholder(connection: UpstreamConnection, clock: Clock): Promise<boolean> {
   try {
     const options = { clock, timeoutMs: STATUS_MS_MAX, metadata: NO_METADATA };
     const { version } = etcdserverpb.StatusResponse.decode(

@@ -39,7 +39,7 @@ export function claimsOf(token: string): Claims | undefined {
   }
 }
 
-type Call = (path: string, request: Bytes) => Promise<Bytes>;
+type SendRequest = (path: string, request: Bytes) => Promise<Bytes>;
 
 /** Each method rejects with a CallError if the upstream is unreachable. */
 export class UserReview {
@@ -69,7 +69,7 @@ export class UserReview {
   }
 }
 
-async function readableBy(name: string, call: Call): Promise<RangeSet> {
+async function readableBy(name: string, call: SendRequest): Promise<RangeSet> {
   const { roles } = pb.AuthUserGetResponse.decode(await call(USER_GET, encodeMessage(pb.AuthUserGetRequest, { name })));
   if (roles.includes('root')) return new RangeSet([EVERYTHING]);
   const ranges: KeyRange[] = [];

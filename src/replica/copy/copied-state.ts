@@ -18,21 +18,21 @@ const NO_LEASES: LeaseBook = { exists: () => true, attach: () => undefined, deta
 
 const BASE_STATE = 'base';
 
-export interface Base {
+export interface CopyBase {
   /** 0 if the copy has all of the upstream's history. */
   readonly revision: number;
   /** Whether it was made with --copy-history. */
   readonly copiesHistory: boolean;
 }
 
-export function saveBase(backend: DurableBackend, base: Base): void {
+export function saveBase(backend: DurableBackend, base: CopyBase): void {
   backend.putState(BASE_STATE, encodeJson(base));
 }
 
 /** Releases before 0.3.0 saved none: they always copied the whole history. */
-export function savedBase(backend: DurableBackend): Base {
+export function savedBase(backend: DurableBackend): CopyBase {
   const state = backend.getState(BASE_STATE);
-  return state === undefined ? { revision: 0, copiesHistory: true } : (decodeJson(state) as Base);
+  return state === undefined ? { revision: 0, copiesHistory: true } : (decodeJson(state) as CopyBase);
 }
 
 interface CopyParts {

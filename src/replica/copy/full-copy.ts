@@ -16,7 +16,7 @@ import { Slices } from '../../scheduler/index.ts';
 import type { DurableBackend } from '../../storage/index.ts';
 import { CallError } from '../../wire/index.ts';
 import { NoResponseError } from '../upstream/connection.ts';
-import type { RangeResponse } from '../upstream/messages.ts';
+import type { UpstreamRange } from '../upstream/messages.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 import type { UpstreamWatch } from '../upstream/upstream-watch.ts';
 import type { CopiedKeys } from './copied-keys.ts';
@@ -76,7 +76,7 @@ export class FullCopy {
   }
 
   /** The read is linearizable: a member that lags, or a proxy's cache, would not have the revision. */
-  async #readPage(cursor: PageCursor): Promise<RangeResponse> {
+  async #readPage(cursor: PageCursor): Promise<UpstreamRange> {
     const { upstream } = this.#options;
     for (;;) {
       const revision = this.#isCompacted ? 0 : this.#options.revision;

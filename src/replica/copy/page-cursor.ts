@@ -11,7 +11,7 @@
  */
 
 import { type Key, type KeyRange, prefixEnd } from '../../base/index.ts';
-import type { RangeResponse } from '../upstream/messages.ts';
+import type { UpstreamRange } from '../upstream/messages.ts';
 
 /** The size that a page grows to, roughly. */
 const PAGE_BYTES = 2 * 1024 * 1024;
@@ -44,7 +44,7 @@ export class PageCursor {
   }
 
   /** Moves past the response to `range` and `limit`. */
-  advance({ kvs, more, count }: Omit<RangeResponse, 'header'>): void {
+  advance({ kvs, more, count }: Omit<UpstreamRange, 'header'>): void {
     const [first, last] = [kvs[0], kvs.at(-1)];
     if (!more || first === undefined || last === undefined) {
       this.#from = this.range.end;

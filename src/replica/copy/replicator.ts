@@ -14,7 +14,7 @@ import { nextTick, pause, Slices } from '../../scheduler/index.ts';
 import { BackendFailedError } from '../../storage/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
 import { CallError } from '../../wire/index.ts';
-import type { Connection } from '../upstream/connection.ts';
+import type { UpstreamConnection } from '../upstream/connection.ts';
 import { isStaleToken, type Upstream } from '../upstream/upstream.ts';
 import { CompactedUpstreamError, UpstreamRevision, UpstreamWatch } from '../upstream/upstream-watch.ts';
 import type { CopiedKeys } from './copied-keys.ts';
@@ -68,7 +68,7 @@ export class Replicator {
     const { upstream, clock } = this.#options;
     this.#watch = watch;
     while (!this.#isStopped) {
-      let connection: Connection | undefined;
+      let connection: UpstreamConnection | undefined;
       let endpoint = '';
       try {
         connection = await this.#interruption.unless(upstream.link.connected());
@@ -105,7 +105,7 @@ export class Replicator {
     this.#watch = undefined;
   }
 
-  async #followOrCopy(connection: Connection): Promise<void> {
+  async #followOrCopy(connection: UpstreamConnection): Promise<void> {
     const { logger, copyAgain } = this.#options;
     try {
       if (this.#watch === undefined) await this.#resume(connection);
@@ -121,7 +121,7 @@ export class Replicator {
   }
 
   /** Logs a transient error. Throws any other. */
-  #recover(connection: Connection, endpoint: string, error: unknown): void {
+  #recover(connection: UpstreamConnection, endpoint: string, error: unknown): void {
     const { upstream, logger, logThrottle } = this.#options;
     // The upstream compacted again during the copy.
     if (error instanceof CompactedUpstreamError) return;
@@ -138,7 +138,7 @@ export class Replicator {
   }
 
   /** Opens a watch at the newest revision of the copy and follows it. Resolves only if a new copy is better. */
-  async #resume(connection: Connection): Promise<void> {
+  async #resume(connection: UpstreamConnection): Promise<void> {
     const { upstream, logger, state, keys, description, prefersCopy } = this.#options;
     const ours = state.currentRevision;
     const { revision } = await this.#interruption.unless(upstream.now());

@@ -10,8 +10,8 @@
 import { type Clock, Status, type Timer } from '../../base/index.ts';
 import type { Balancer } from '../../failover/index.ts';
 import { type CallListener, type CallMetadata, type Message, REFUSED_STREAM } from '../../wire/index.ts';
-import type { Channel } from './channel.ts';
-import type { Connection, ConnectionCall } from './connection.ts';
+import type { UpstreamChannel } from './channel.ts';
+import type { ConnectionCall, UpstreamConnection } from './connection.ts';
 
 /** With the usual limit of 100, that is about 100,000 streams. */
 const CHANNELS_MAX = 1024;
@@ -20,15 +20,15 @@ const QUEUE_MS_MAX = 3000;
 /** The pause before waiting calls try again, if no connection could be added. */
 const RETRY_MS = 250;
 
-export class ChannelPool implements Connection {
-  readonly main: Channel;
-  readonly #balancer: Balancer<Channel>;
+export class ChannelPool implements UpstreamConnection {
+  readonly main: UpstreamChannel;
+  readonly #balancer: Balancer<UpstreamChannel>;
   readonly #clock: Clock;
-  #channels: Channel[];
+  #channels: UpstreamChannel[];
   readonly #queue = new Set<QueuedCall>();
   #isGrowing = false;
 
-  constructor(main: Channel, balancer: Balancer<Channel>, clock: Clock) {
+  constructor(main: UpstreamChannel, balancer: Balancer<UpstreamChannel>, clock: Clock) {
     this.main = main;
     this.#channels = [main];
     this.#balancer = balancer;
@@ -49,7 +49,7 @@ export class ChannelPool implements Connection {
     return queued;
   }
 
-  #free(): Channel | undefined {
+  #free(): UpstreamChannel | undefined {
     return this.#channels.find((channel) => channel.isOpen && channel.hasCapacity);
   }
 
@@ -86,7 +86,7 @@ class QueuedCall implements ConnectionCall {
   problem = 'all connections are at their limit of streams';
   readonly #queue: Set<QueuedCall>;
   readonly #listener: CallListener;
-  readonly #open: (channel: Channel) => ConnectionCall;
+  readonly #open: (channel: UpstreamChannel) => ConnectionCall;
   readonly #timer: Timer;
   readonly #messages: Message[] = [];
   #isEnded = false;
@@ -97,7 +97,7 @@ class QueuedCall implements ConnectionCall {
     queue: Set<QueuedCall>,
     clock: Clock,
     listener: CallListener,
-    open: (channel: Channel) => ConnectionCall,
+    open: (channel: UpstreamChannel) => ConnectionCall,
   ) {
     this.#queue = queue.add(this);
     this.#listener = listener;
@@ -105,7 +105,7 @@ class QueuedCall implements ConnectionCall {
     this.#timer = clock.after(QUEUE_MS_MAX, () => this.reject(this.problem));
   }
 
-  start(channel: Channel): void {
+  start(channel: UpstreamChannel): void {
     this.#dequeue();
     const call = this.#open(channel);
     this.#call = call;

@@ -15,10 +15,10 @@ import {
 import { CallError, type CallListener, type CallMetadata, type CallStatus } from '../../wire/index.ts';
 import { rejectsPlaceholder, withoutPlaceholder } from '../auth/identity.ts';
 import {
-  type Connection,
   type ConnectionCall,
   isUnavailable,
   type OpenUpstream,
+  type UpstreamConnection,
   type WireConnection,
 } from './connection.ts';
 
@@ -34,7 +34,7 @@ export interface ChannelOptions {
   readonly open: OpenUpstream;
   readonly clock: Clock;
   /** Checks a new connection before it is used. Rejects if it is the wrong one. */
-  readonly admit: (connection: Connection) => Promise<void>;
+  readonly admit: (connection: UpstreamConnection) => Promise<void>;
   /** Whether the replica shows a certificate upstream. */
   readonly showsCertificate: boolean;
 }
@@ -54,15 +54,15 @@ const OPEN_MS_MAX = 3000;
 /** Unknown host names, bad certificates, and servers that speak another protocol. */
 const LASTING = /ENOTFOUND|certificate|ERR_TLS|SSL|EPROTO|breaks the protocol/i;
 
-export class Channel implements Connection {
-  readonly route: Route<Channel>;
+export class UpstreamChannel implements UpstreamConnection {
+  readonly route: Route<UpstreamChannel>;
   readonly #options: ChannelOptions;
   readonly #wire: WireConnection;
   /** Resolves when the server has sent a frame, or to the reason why it has not. */
   readonly #opened: Promise<string | undefined>;
   #rejectsPlaceholder = false;
 
-  constructor(route: Route<Channel>, options: ChannelOptions) {
+  constructor(route: Route<UpstreamChannel>, options: ChannelOptions) {
     this.route = route;
     this.#options = options;
     let settle: (problem?: string) => void;

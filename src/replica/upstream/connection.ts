@@ -3,7 +3,7 @@
 import { type Bytes, type Clock, Status } from '../../base/index.ts';
 import { CallError, type CallListener, type CallMetadata, type ClientCall } from '../../wire/index.ts';
 
-export interface Connection {
+export interface UpstreamConnection {
   /** Whether calls can begin. */
   readonly isOpen: boolean;
   call(path: string, listener: CallListener, metadata?: CallMetadata): ConnectionCall;
@@ -12,7 +12,7 @@ export interface Connection {
 export type ConnectionCall = Pick<ClientCall, 'write' | 'end' | 'cancel' | 'pause' | 'resume'>;
 
 /** One HTTP/2 connection. The simulation implements it without a network. */
-export interface WireConnection extends Connection {
+export interface WireConnection extends UpstreamConnection {
   /** The server's limit of concurrent calls, if it has one. */
   readonly streamsMax?: number;
   close(): void;
@@ -39,7 +39,7 @@ export class NoResponseError extends CallError {
 
 /** Begins a call. Throws a CallError if the connection has closed since it was handed out. */
 export function callOn(
-  connection: Connection,
+  connection: UpstreamConnection,
   path: string,
   listener: CallListener,
   metadata: CallMetadata,
@@ -55,7 +55,12 @@ export interface UnaryOptions {
 }
 
 /** Makes a unary call on this connection. Rejects with a CallError that has the server's status. */
-export function callUnary(connection: Connection, path: string, request: Bytes, options: UnaryOptions): Promise<Bytes> {
+export function callUnary(
+  connection: UpstreamConnection,
+  path: string,
+  request: Bytes,
+  options: UnaryOptions,
+): Promise<Bytes> {
   const { metadata, clock, timeoutMs } = options;
   return new Promise((resolve, reject) => {
     let response: Bytes | undefined;

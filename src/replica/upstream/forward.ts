@@ -19,14 +19,14 @@ import {
   type Method,
   methodOf,
 } from '../../wire/index.ts';
-import type { Identity } from '../auth/identity.ts';
-import { type Connection, type ConnectionCall, callOn } from './connection.ts';
+import type { CallerIdentity } from '../auth/identity.ts';
+import { type ConnectionCall, callOn, type UpstreamConnection } from './connection.ts';
 import type { Link } from './link.ts';
 import { decodeHeader } from './messages.ts';
 
 export interface ForwardOptions {
   readonly link: Link;
-  readonly identity: Identity;
+  readonly identity: CallerIdentity;
   /** Resolves when the copy has the revision. */
   readonly reached: (revision: number) => Promise<void>;
   /** Resolves when the copy is compacted as the upstream is. */
@@ -104,7 +104,7 @@ async function withRetries(
 }
 
 function unary(
-  connection: Connection,
+  connection: UpstreamConnection,
   { identity }: ForwardOptions,
   name: string,
   request: Bytes,
@@ -157,7 +157,7 @@ function forwardStream({ link, identity }: ForwardOptions, name: string, call: S
     ended: (status) => stream.end(identity.statusFor(context, status)),
     writable: resumeClient,
   };
-  const begin = (connection: Connection): void => {
+  const begin = (connection: UpstreamConnection): void => {
     if (context.cancelled) return;
     const begun = callOn(connection, name, listener, identity.metadataOf(context));
     upstream = begun;

@@ -9,9 +9,9 @@ import { Status } from '../../base/index.ts';
 import { Balancer } from '../../failover/index.ts';
 import { pause } from '../../scheduler/index.ts';
 import { CallError } from '../../wire/index.ts';
-import { Channel, type ChannelOptions, type Problem } from './channel.ts';
+import { type ChannelOptions, type Problem, UpstreamChannel } from './channel.ts';
 import { ChannelPool } from './channel-pool.ts';
-import type { Connection } from './connection.ts';
+import type { UpstreamConnection } from './connection.ts';
 
 export type { Problem } from './channel.ts';
 
@@ -28,10 +28,10 @@ const WAIT_MS_MAX = 3000;
 
 export class Link {
   readonly #options: LinkOptions;
-  readonly #balancer: Balancer<Channel>;
+  readonly #balancer: Balancer<UpstreamChannel>;
   /** The pool of each main channel that was admitted. */
-  readonly #pools = new WeakMap<Channel, ChannelPool>();
-  #connecting: Promise<Connection> | undefined;
+  readonly #pools = new WeakMap<UpstreamChannel, ChannelPool>();
+  #connecting: Promise<UpstreamConnection> | undefined;
   #problem = 'it has not been reached yet';
   #isClosed = false;
 
@@ -40,7 +40,7 @@ export class Link {
     this.#balancer = new Balancer({
       endpoints: options.endpoints,
       clock: options.clock,
-      open: (route) => new Channel(route, options),
+      open: (route) => new UpstreamChannel(route, options),
       probesWhenSilent: true,
       onDrop: (endpoint, reason) => {
         this.#problem = `${endpoint}: ${reason}`;
@@ -49,7 +49,7 @@ export class Link {
   }
 
   /** The connection, if there is one that accepts calls. */
-  get current(): Connection | undefined {
+  get current(): UpstreamConnection | undefined {
     const channel = this.#balancer.opened?.connection;
     return channel?.isOpen === true ? this.#pools.get(channel) : undefined;
   }
@@ -65,7 +65,7 @@ export class Link {
   }
 
   /** Resolves when there is a connection. Rejects with a CallError if there is none for WAIT_MS_MAX. */
-  connection(): Promise<Connection> {
+  connection(): Promise<UpstreamConnection> {
     const { current } = this;
     if (current !== undefined) return Promise.resolve(current);
     return new Promise((resolve, reject) => {
@@ -80,7 +80,7 @@ export class Link {
   }
 
   /** Resolves when there is a connection, however long it takes. Rejects only when the link is closed. */
-  connected(): Promise<Connection> {
+  connected(): Promise<UpstreamConnection> {
     const { current } = this;
     if (current !== undefined) return Promise.resolve(current);
     this.#connecting ??= this.#connect().finally(() => {
@@ -93,7 +93,7 @@ export class Link {
    * Gives up a connection whose member does not serve. New calls use the next endpoint, or a new connection to the only
    * one. Watches and keepalives end as unavailable. Other calls in flight may still succeed.
    */
-  leave(connection: Connection, reason = 'it does not serve requests'): void {
+  leave(connection: UpstreamConnection, reason = 'it does not serve requests'): void {
     if (connection instanceof ChannelPool) connection.main.route.leave(reason);
   }
 
@@ -102,7 +102,7 @@ export class Link {
     this.#balancer.close();
   }
 
-  async #connect(): Promise<Connection> {
+  async #connect(): Promise<UpstreamConnection> {
     const { clock, endpoints, onProblem } = this.#options;
     for (let failures = 0; !this.#isClosed; ) {
       const { current } = this;

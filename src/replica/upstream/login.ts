@@ -5,9 +5,9 @@ import { NO_TOKEN, TokenCache } from '../../failover/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { CallError } from '../../wire/index.ts';
 import { REQUIRE_LEADER } from './channel.ts';
-import { type Connection, callUnary } from './connection.ts';
+import { callUnary, type UpstreamConnection } from './connection.ts';
 
-export interface Credentials {
+export interface UpstreamUser {
   readonly name: string;
   /** A function is called before each login, so a password file may change. */
   readonly password: string | (() => string);
@@ -20,18 +20,18 @@ const LOGIN_MS_MAX = 7000;
 const LOGIN_BACKOFF_MS_MAX = 30_000;
 
 export class Login {
-  readonly #credentials: Credentials;
+  readonly #credentials: UpstreamUser;
   readonly #clock: Clock;
   readonly #cache: TokenCache;
 
-  constructor(credentials: Credentials, clock: Clock) {
+  constructor(credentials: UpstreamUser, clock: Clock) {
     this.#credentials = credentials;
     this.#clock = clock;
     this.#cache = new TokenCache({ clock, password: () => this.#password(), backoffMsMax: LOGIN_BACKOFF_MS_MAX });
   }
 
   /** Resolves to the token, or to undefined while auth is off. Logs in if necessary. Rejects with a CallError. */
-  token(connection: Connection): Promise<string | undefined> {
+  token(connection: UpstreamConnection): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       this.#cache.get(
         // oxlint-disable-next-line promise/no-callback-in-promise -- the pure core takes callbacks
@@ -56,7 +56,7 @@ export class Login {
     }
   }
 
-  async #authenticate(connection: Connection, password: string): Promise<string> {
+  async #authenticate(connection: UpstreamConnection, password: string): Promise<string> {
     const request = etcdserverpb.AuthenticateRequest.encode({ name: this.#credentials.name, password }).finish();
     // Without a leader the login would wait, and then fail with an error that depends on etcd's version.
     const options = { clock: this.#clock, timeoutMs: LOGIN_MS_MAX, metadata: REQUIRE_LEADER };

@@ -24,7 +24,7 @@ export interface RangeRequest {
   readonly keysOnly?: boolean;
 }
 
-export interface RangeResponse {
+export interface UpstreamRange {
   readonly header: UpstreamHeader;
   readonly kvs: readonly KeyValue[];
   readonly more: boolean;
@@ -40,7 +40,7 @@ export interface EventSpan {
 }
 
 /** A WatchResponse whose events are not decoded. */
-export interface WatchResponse {
+export interface ParsedWatchResponse {
   readonly revision: number;
   readonly watchId: number;
   readonly created: boolean;
@@ -76,7 +76,7 @@ export function decodeHeader(bytes: Bytes): UpstreamHeader {
   return reader.next() && reader.field === 1 ? readHeader(reader.message()) : NO_HEADER;
 }
 
-export function decodeRangeResponse(bytes: Bytes): RangeResponse {
+export function decodeRangeResponse(bytes: Bytes): UpstreamRange {
   const response = { header: NO_HEADER, kvs: [] as KeyValue[], more: false, count: 0 };
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
@@ -89,7 +89,7 @@ export function decodeRangeResponse(bytes: Bytes): RangeResponse {
   return response;
 }
 
-export function decodeWatchResponse(bytes: Bytes): WatchResponse {
+export function decodeWatchResponse(bytes: Bytes): ParsedWatchResponse {
   const spans: { revision: number; from: number; to: number; count: number }[] = [];
   const head = { revision: 0, watchId: 0, created: false, canceled: false, compactRevision: 0, reason: '' };
   let isFragment = false;

@@ -7,7 +7,7 @@ import { type Bytes, Fifo, Status } from '../../base/index.ts';
 import type { KeyValue } from '../../mvcc/index.ts';
 import { REPLICA_METADATA } from '../../rpc/index.ts';
 import { CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
-import type { Connection, ConnectionCall } from './connection.ts';
+import type { ConnectionCall, UpstreamConnection } from './connection.ts';
 import { decodeEvents, decodeWatchResponse, type EventSpan, encodeWatchCreate } from './messages.ts';
 import { type Upstream, WATCH_METHOD } from './upstream.ts';
 
@@ -55,7 +55,7 @@ export class UpstreamRevision {
   }
 }
 
-interface Reader {
+interface PendingNext {
   readonly resolve: (revision: UpstreamRevision) => void;
   readonly reject: (error: Error) => void;
 }
@@ -68,7 +68,7 @@ export class UpstreamWatch {
   /** The revision that the next fragment may continue. */
   #open: UpstreamRevision | undefined;
   #call: ConnectionCall | undefined;
-  #reader: Reader | undefined;
+  #reader: PendingNext | undefined;
   #isPaused = false;
   #isCreated = false;
   #failure: Error | undefined;
@@ -80,7 +80,7 @@ export class UpstreamWatch {
   /** Watches from revision `from` on. `description` describes a replica to the upstream. Rejects with a CallError. */
   static async open(
     upstream: Upstream,
-    connection: Connection,
+    connection: UpstreamConnection,
     from: number,
     description?: string,
   ): Promise<UpstreamWatch> {

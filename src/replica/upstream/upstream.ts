@@ -6,22 +6,22 @@
 import { type Bytes, ERRORS, present, Status } from '../../base/index.ts';
 import { isStaleTokenMessage } from '../../failover/index.ts';
 import { CallError, type CallListener, type CallMetadata } from '../../wire/index.ts';
-import { Identity } from '../auth/identity.ts';
-import { type Connection, type ConnectionCall, callOn, callUnary, isUnavailable } from './connection.ts';
+import { CallerIdentity } from '../auth/identity.ts';
+import { type ConnectionCall, callOn, callUnary, isUnavailable, type UpstreamConnection } from './connection.ts';
 import { Link, type LinkOptions } from './link.ts';
-import { type Credentials, Login } from './login.ts';
+import { Login, type UpstreamUser } from './login.ts';
 import {
   decodeHeader,
   decodeRangeResponse,
   EVERYTHING,
   encodeRangeRequest,
   type RangeRequest,
-  type RangeResponse,
   type UpstreamHeader,
+  type UpstreamRange,
 } from './messages.ts';
 
 export interface UpstreamOptions extends Omit<LinkOptions, 'admit'> {
-  readonly credentials?: Credentials | undefined;
+  readonly credentials?: UpstreamUser | undefined;
   /** Whether it shows a certificate upstream. */
   readonly showsCertificate: boolean;
 }
@@ -61,7 +61,7 @@ class NoUserError extends CallError {
 export class Upstream {
   readonly link: Link;
   /** Identifies the replica's callers to the upstream. */
-  readonly identity: Identity;
+  readonly identity: CallerIdentity;
   readonly #options: UpstreamOptions;
   readonly #login: Login | undefined;
   /** The cluster that the replica belongs to; 0n until it is known. */
@@ -71,7 +71,7 @@ export class Upstream {
   constructor(options: UpstreamOptions) {
     this.#options = options;
     this.#login = options.credentials && new Login(options.credentials, options.clock);
-    this.identity = new Identity(options.showsCertificate);
+    this.identity = new CallerIdentity(options.showsCertificate);
     this.link = new Link({ ...options, admit: (connection) => this.#admit(connection) });
   }
 
@@ -106,7 +106,7 @@ export class Upstream {
   }
 
   /** Reads keys. Rejects with a CallError. */
-  async range(request: RangeRequest): Promise<RangeResponse> {
+  async range(request: RangeRequest): Promise<UpstreamRange> {
     return decodeRangeResponse(await this.call(RANGE_METHOD, encodeRangeRequest(request)));
   }
 
@@ -133,7 +133,7 @@ export class Upstream {
    * have one.
    */
   async open(
-    connection: Connection,
+    connection: UpstreamConnection,
     path: string,
     extra: CallMetadata,
     listener: CallListener,
@@ -148,7 +148,7 @@ export class Upstream {
   }
 
   /** A linearizable read needs no more than the replica's permissions, and fails at a member that is of no use. */
-  async #admit(connection: Connection): Promise<void> {
+  async #admit(connection: UpstreamConnection): Promise<void> {
     const { clusterId } = decodeHeader(await this.#callOn(connection, RANGE_METHOD, probeAt(0), PROBE_MS_MAX));
     if (this.#clusterId === 0n) this.#clusterId = clusterId;
     if (clusterId !== this.#clusterId) throw new OtherClusterError(clusterId, this.#clusterId);
@@ -171,7 +171,7 @@ export class Upstream {
   }
 
   async #callOn(
-    connection: Connection,
+    connection: UpstreamConnection,
     path: string,
     request: Bytes,
     timeoutMs: number = RESPONSE_MS_MAX,
@@ -196,7 +196,7 @@ export class Upstream {
   }
 
   /** The metadata of the replica's own calls. */
-  async #ownMetadata(connection: Connection): Promise<CallMetadata> {
+  async #ownMetadata(connection: UpstreamConnection): Promise<CallMetadata> {
     const token = await this.#login?.token(connection);
     return token === undefined ? NO_METADATA : new Map([['token', token]]);
   }

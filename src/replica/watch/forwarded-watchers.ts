@@ -16,7 +16,7 @@ import { ALL_WATCHERS } from '../../watch/index.ts';
 import type { CallContext, CallStatus, DuplexHandler, Message } from '../../wire/index.ts';
 import type { CopiedKeys } from '../copy/copied-keys.ts';
 import type { CopiedState } from '../copy/copied-state.ts';
-import type { WatchResponse } from '../upstream/messages.ts';
+import type { ParsedWatchResponse } from '../upstream/messages.ts';
 import { type Received, UpstreamStream, type UpstreamStreamOwner } from './upstream-stream.ts';
 import { asCancellation, cancelRequest, changedCreate, withWatchId } from './watch-messages.ts';
 
@@ -61,7 +61,7 @@ interface Requested {
   readonly startRevision: number;
 }
 
-interface Forwarded extends Requested {
+interface ForwardedWatcher extends Requested {
   readonly id: number;
   /** The first revision that the client has not been notified of. */
   next: number;
@@ -69,19 +69,19 @@ interface Forwarded extends Requested {
   isLeaving?: true;
 }
 
-type Side = 'local' | 'upstream';
+type WatchSource = 'local' | 'upstream';
 
-export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
+export class ForwardedWatchers implements UpstreamStreamOwner<ForwardedWatcher> {
   readonly #split: ClientStream;
   /** Placeholders and moved watchers that the local service has not created yet, by the number of their request. */
   readonly #placing = new Map<number, Requested>();
   readonly #moving = new Set<number>();
-  readonly #byId = new Map<number, Forwarded>();
-  #upstream: UpstreamStream<Forwarded> | undefined;
+  readonly #byId = new Map<number, ForwardedWatcher>();
+  #upstream: UpstreamStream<ForwardedWatcher> | undefined;
   #isLocalFragmentOpen = false;
   #isProgressRequested = false;
   /** The progress of the side that responded first, while nothing has been sent since. */
-  #progress: { readonly side: Side; readonly revision: number } | undefined;
+  #progress: { readonly side: WatchSource; readonly revision: number } | undefined;
 
   constructor(split: ClientStream) {
     this.#split = split;
@@ -106,7 +106,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
   }
 
   /** Handles a response of the local service. If it is one to a create request, `number` is that of the request. */
-  localResponse(bytes: Bytes, response: WatchResponse, number: number): void {
+  localResponse(bytes: Bytes, response: ParsedWatchResponse, number: number): void {
     this.#isLocalFragmentOpen = response.isFragment;
     if (response.created) this.#created(bytes, response, number);
     else if (response.canceled) this.#canceled(bytes, response.watchId);
@@ -139,7 +139,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
     return this.#split.isWritable && this.#split.pendingCancels === 0 && !this.#isLocalFragmentOpen;
   }
 
-  received({ watcher, fragments, response }: Received<Forwarded>): void {
+  received({ watcher, fragments, response }: Received<ForwardedWatcher>): void {
     const first = present(fragments[0], 'a message');
     if (watcher === undefined) return this.#upstreamProgress(first, response.revision);
     const reached = response.spans.at(-1)?.revision ?? response.revision;
@@ -169,7 +169,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
     this.#split.sendToClient(message);
   }
 
-  #created(bytes: Bytes, { watchId: id, canceled, revision }: WatchResponse, number: number): void {
+  #created(bytes: Bytes, { watchId: id, canceled, revision }: ParsedWatchResponse, number: number): void {
     if (this.#moving.delete(number)) {
       if (canceled) this.end(RESUME);
       return;
@@ -193,20 +193,20 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
     this.#send(bytes);
   }
 
-  #cancelUpstream(watcher: Forwarded): void {
+  #cancelUpstream(watcher: ForwardedWatcher): void {
     this.#upstream?.cancel(watcher);
     if (this.#upstream?.size !== 0) return;
     this.close();
     this.pauseChanged();
   }
 
-  #leave(watcher: Forwarded): void {
+  #leave(watcher: ForwardedWatcher): void {
     watcher.isLeaving = true;
     this.#cancelUpstream(watcher);
     this.#split.cancelLocally(cancelRequest(watcher.id));
   }
 
-  #moveIfCopied(watcher: Forwarded): void {
+  #moveIfCopied(watcher: ForwardedWatcher): void {
     const { options, call } = this.#split;
     const { id, range, next, request } = watcher;
     if (id === 0 || !options.keys.holds(range) || options.state.lacksEventsFrom(next)) return;
@@ -215,7 +215,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
     this.#moving.add(this.#split.createLocally(changedCreate(request, { watch_id: id, start_revision: next })));
   }
 
-  #localProgress(bytes: Bytes, { watchId, revision }: WatchResponse): void {
+  #localProgress(bytes: Bytes, { watchId, revision }: ParsedWatchResponse): void {
     if (this.#isProgressRequested) this.#upstream?.requestProgress();
     this.#isProgressRequested = false;
     if (watchId !== ALL_WATCHERS) {
@@ -234,7 +234,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<Forwarded> {
     return due.length === this.#byId.size ? this.#progressed('upstream', bytes, revision) : undefined;
   }
 
-  #progressed(side: Side, bytes: Bytes, revision: number): void {
+  #progressed(side: WatchSource, bytes: Bytes, revision: number): void {
     const other = this.#progress;
     if (other !== undefined && other.side !== side && other.revision === revision) this.#send(bytes);
     else this.#progress = { side, revision };

@@ -7,7 +7,7 @@ import { type Bytes, Fifo, present } from '../../base/index.ts';
 import { joined } from '../../codec/index.ts';
 import { ALL_WATCHERS } from '../../watch/index.ts';
 import type { CallContext, CallStatus, DuplexHandler, DuplexStream, Message } from '../../wire/index.ts';
-import { decodeWatchResponse, type WatchResponse } from '../upstream/messages.ts';
+import { decodeWatchResponse, type ParsedWatchResponse } from '../upstream/messages.ts';
 import { NestedCall, RequestSource } from './nested-call.ts';
 import { cancelRequest, PROGRESS_REQUEST } from './watch-messages.ts';
 
@@ -17,7 +17,7 @@ export interface Received<W> {
   readonly watcher: W | undefined;
   readonly fragments: readonly Bytes[];
   /** The last fragment. */
-  readonly response: WatchResponse;
+  readonly response: ParsedWatchResponse;
 }
 
 export interface UpstreamStreamOwner<W> {

@@ -83,7 +83,7 @@ interface Metered {
   readonly subjectOf: SubjectReader;
 }
 
-interface Connection {
+interface ConnectionAccount {
   readonly token: string | undefined;
   readonly agent: string | undefined;
   readonly account: Account;
@@ -101,7 +101,7 @@ export class Accounting {
   readonly #options: AccountingOptions;
   readonly #accounts = new Map<string, Account>();
   readonly #others = new Account({ user: '', address: '(others)', agent: '' });
-  readonly #connections = new Recent<string, Connection>(CONNECTIONS_MAX, CONNECTIONS_BYTES_MAX);
+  readonly #connections = new Recent<string, ConnectionAccount>(CONNECTIONS_MAX, CONNECTIONS_BYTES_MAX);
   /** By the hash of a lease's id: who has granted or renewed it last. */
   readonly #leases = new Map<number, { holder: string; endsAt: number }>();
   #leasesSweptAt = Number.NEGATIVE_INFINITY;

@@ -30,8 +30,8 @@ export type SubjectReader = (request: Bytes, succeeded?: boolean) => Subject;
 
 type FieldType = 'text' | 'texts' | 'id' | 'number' | 'flag' | readonly string[];
 /** By field number: a detail with its name and type, what is done with a key, or an inner message. */
-interface Fields {
-  readonly [field: number]: readonly [name: string, type: FieldType] | KeyAccess['op'] | { readonly inner: Fields };
+interface FieldRules {
+  readonly [field: number]: readonly [name: string, type: FieldType] | KeyAccess['op'] | { readonly inner: FieldRules };
 }
 
 const LEASE = ['lease', 'id'] as const;
@@ -42,7 +42,7 @@ const ROLE = ['role', 'text'] as const;
 const KEY = ['key', 'text'] as const;
 const RANGE_END = ['rangeEnd', 'text'] as const;
 
-const CHANGES: Readonly<Record<string, Fields>> = {
+const CHANGES: Readonly<Record<string, FieldRules>> = {
   Compact: { 1: ['compactRevision', 'number'] },
   LeaseGrant: { 1: ['ttl', 'number'], 2: LEASE },
   LeaseRevoke: { 1: LEASE },
@@ -82,7 +82,7 @@ const CHANGES: Readonly<Record<string, Fields>> = {
 };
 
 /** Reads that are not listed have no fields of interest. */
-const READS: Readonly<Record<string, Fields>> = {
+const READS: Readonly<Record<string, FieldRules>> = {
   LeaseTimeToLive: { 1: LEASE },
   UserGet: { 1: NAME },
   RoleGet: { 1: ROLE },
@@ -162,11 +162,11 @@ function accessesOf(operation: Operation, isConditional: boolean): KeyAccess[] {
   }
 }
 
-function fieldsSubject(name: string, fields: Fields, request: Bytes): Subject {
+function fieldsSubject(name: string, fields: FieldRules, request: Bytes): Subject {
   // Protobuf leaves out the first value of an enum.
   const details: Record<string, Detail> = name === 'RoleGrantPermission' ? { permission: 'read' } : {};
   const keys: KeyAccess[] = [];
-  const read = (reader: ProtoReader, wanted: Fields): void => {
+  const read = (reader: ProtoReader, wanted: FieldRules): void => {
     while (reader.next()) {
       const field = wanted[reader.field];
       if (field === undefined) reader.skip();

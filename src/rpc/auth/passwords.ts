@@ -34,7 +34,7 @@ parentPort.on('message', ({ password, hash, cost }) => {
 
 type JobResult = ReturnType<typeof bcryptjs.hashSync> | ReturnType<typeof bcryptjs.compareSync>;
 
-interface Job {
+interface PasswordJob {
   readonly message: { readonly password: string; readonly hash?: string; readonly cost?: number };
   readonly resolve: (response: JobResult) => void;
   readonly reject: (error: Error) => void;
@@ -43,7 +43,7 @@ interface Job {
 export class Passwords {
   readonly #cost: number;
   /** In order of arrival. The first one is being worked on. */
-  readonly #jobs: Job[] = [];
+  readonly #jobs: PasswordJob[] = [];
   #worker: Worker | undefined;
   readonly #unknown: string;
 
@@ -76,7 +76,7 @@ export class Passwords {
     this.#worker = undefined;
   }
 
-  #run(message: Job['message']): Promise<JobResult> {
+  #run(message: PasswordJob['message']): Promise<JobResult> {
     if (this.#jobs.length >= PASSWORDS_WAITING_MAX) return Promise.reject(new RequestError('tooManyRequests'));
     return new Promise((resolve, reject) => {
       this.#jobs.push({ message, resolve, reject });

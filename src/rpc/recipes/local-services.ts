@@ -10,7 +10,7 @@ import type { CallContext, Methods } from '../../wire/index.ts';
 import { decodeMessage, encodeMessage, int64Of } from '../message.ts';
 
 /** The fields of a key-value that recipes need. */
-export interface KeyValue {
+export interface FoundKeyValue {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly value: Bytes;
@@ -21,13 +21,13 @@ export interface KeyValue {
 /**
  * The result of a transaction: whether its compare held, the store's revision, and the first key-value of each range.
  */
-export interface TxnResult {
+export interface TxnOutcome {
   readonly succeeded: boolean;
   readonly revision: number;
-  readonly keyValues: readonly (KeyValue | undefined)[];
+  readonly keyValues: readonly (FoundKeyValue | undefined)[];
 }
 
-type Fields = Readonly<Record<string, unknown>>;
+type RequestFields = Readonly<Record<string, unknown>>;
 
 export class LocalServices {
   readonly #methods: Methods;
@@ -42,7 +42,12 @@ export class LocalServices {
    * Runs `then` if `key` was created at `createRevision` (0: does not exist), otherwise `otherwise`. Rejects as KV.Txn
    * does.
    */
-  async ifCreatedAt(key: Key, createRevision: number, then: Fields, ...otherwise: Fields[]): Promise<TxnResult> {
+  async ifCreatedAt(
+    key: Key,
+    createRevision: number,
+    then: RequestFields,
+    ...otherwise: RequestFields[]
+  ): Promise<TxnOutcome> {
     const request = encodeMessage(pb.TxnRequest, {
       compare: [{ result: 'EQUAL', target: 'CREATE', key: bytesOf(key), create_revision: createRevision }],
       success: [then],
@@ -57,7 +62,7 @@ export class LocalServices {
   }
 
   /** The first key-value of a range, and the store's revision. Rejects as KV.Range does. */
-  async first(fields: Fields): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
+  async first(fields: RequestFields): Promise<{ readonly kv: FoundKeyValue | undefined; readonly revision: number }> {
     const request = encodeMessage(pb.RangeRequest, { ...fields, limit: 1 });
     const response = decodeMessage(pb.RangeResponse, await this.#unary('/etcdserverpb.KV/Range', request));
     return { kv: keyValueOf(response), revision: numberOf(response.header?.revision) };
@@ -85,7 +90,12 @@ export class LocalServices {
 }
 
 /** A range of one key-value: the one that was created first, or last. */
-export function byCreation(prefix: Key, end: Key, order: 'ASCEND' | 'DESCEND', fields: Fields = {}): Fields {
+export function byCreation(
+  prefix: Key,
+  end: Key,
+  order: 'ASCEND' | 'DESCEND',
+  fields: RequestFields = {},
+): RequestFields {
   return {
     key: bytesOf(prefix),
     range_end: bytesOf(end),
@@ -96,7 +106,7 @@ export function byCreation(prefix: Key, end: Key, order: 'ASCEND' | 'DESCEND', f
   };
 }
 
-function keyValueOf(range: pb.IRangeResponse | null | undefined): KeyValue | undefined {
+function keyValueOf(range: pb.IRangeResponse | null | undefined): FoundKeyValue | undefined {
   const kv = range?.kvs?.[0];
   if (kv === undefined) return undefined;
   return {

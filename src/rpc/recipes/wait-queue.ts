@@ -25,7 +25,7 @@ import type { WatchableStore } from '../../watch/index.ts';
 import type { CallContext, Methods } from '../../wire/index.ts';
 import type { Callers } from '../auth/callers.ts';
 import { Changes } from './changes.ts';
-import { byCreation, type KeyValue, LocalServices } from './local-services.ts';
+import { byCreation, type FoundKeyValue, LocalServices } from './local-services.ts';
 
 /** The TTL of the lease that is granted for a request without one. Nobody keeps it alive. */
 const SESSION_SECONDS = 60;
@@ -48,7 +48,7 @@ export interface Entered extends Slot {
   /** The store's revision after entering. */
   readonly revision: number;
   /** The key-value that the lease already had in the queue. */
-  readonly found: KeyValue | undefined;
+  readonly found: FoundKeyValue | undefined;
   /** That key-value was the head: an earlier call holds the lock, or leads. */
   readonly wasHead: boolean;
 }
@@ -117,7 +117,7 @@ export class WaitQueue {
   }
 
   /** The head of the queue. */
-  head(): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
+  head(): Promise<{ readonly kv: FoundKeyValue | undefined; readonly revision: number }> {
     return this.#services.first(byCreation(this.#prefix, this.#end, 'ASCEND'));
   }
 
@@ -125,7 +125,7 @@ export class WaitQueue {
    * Calls `take` with the head of the queue, and again after every change, until it returns false or the call is
    * cancelled.
    */
-  async follow(take: (kv: KeyValue, revision: number) => Promise<boolean>): Promise<void> {
+  async follow(take: (kv: FoundKeyValue, revision: number) => Promise<boolean>): Promise<void> {
     const changes = new Changes(this.#watchable, this.#call);
     let notified: number | undefined;
     try {

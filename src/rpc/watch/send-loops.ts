@@ -12,7 +12,7 @@ const OBSERVED_TOGETHER = 16;
 export type SentKind = 'control' | 'progress' | 'events';
 
 /** What the streams have sent since the last observation. */
-export interface Sent {
+export interface SentCounts {
   /** Messages of each kind. */
   control: number;
   progress: number;
@@ -36,14 +36,14 @@ export type SentObserver = (
 
 export interface Sending {
   /** Sends the stream's share and adds it to `sent`. Returns whether there is more. Must not throw. */
-  sendLoop(sent: Sent): boolean;
+  sendLoop(sent: SentCounts): boolean;
 }
 
 export class SendLoops {
   readonly scheduler: Scheduler;
   readonly #clock: Clock;
   readonly #observe: SentObserver;
-  #sent: Sent = { control: 0, progress: 0, responses: 0, events: 0 };
+  #sent: SentCounts = { control: 0, progress: 0, responses: 0, events: 0 };
   #sentMs = 0;
   /** Streams that are added by the same work share one reading of the clock. */
   #addedAt: number | undefined;

@@ -39,7 +39,7 @@ import { isChunked, type Messages } from './delivery.ts';
 import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
 import type { Control } from './response-encoder.ts';
-import type { Sending, Sent } from './send-loops.ts';
+import type { Sending, SentCounts } from './send-loops.ts';
 import type { WatchPermissions } from './watch-authorizer.ts';
 import type { WatchService } from './watch-service.ts';
 
@@ -280,7 +280,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     return this.#isWritable && !this.#isEnded && this.#underReview === undefined;
   }
 
-  sendLoop(sent: Sent): boolean {
+  sendLoop(sent: SentCounts): boolean {
     try {
       return this.#send(sent);
     } catch (error) {
@@ -289,7 +289,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     }
   }
 
-  #send(sent: Sent): boolean {
+  #send(sent: SentCounts): boolean {
     this.review();
     const { failpoints } = this.#service.options;
     for (let i = 0, bytes = 0; i < SHARE_MESSAGES_MAX && bytes < STEP_BYTES; i++) {
@@ -325,7 +325,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     );
   }
 
-  #nextMessage(sent: Sent): Message | undefined {
+  #nextMessage(sent: SentCounts): Message | undefined {
     const step = this.#delivery?.next();
     if (step?.done === false) return step.value;
     this.#delivery = undefined;
@@ -335,7 +335,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     return response === undefined ? undefined : this.#deliver(response, sent);
   }
 
-  #nextControl(responses: Message[], sent: Sent): Message | undefined {
+  #nextControl(responses: Message[], sent: SentCounts): Message | undefined {
     const control = responses.shift();
     if (responses.length === 0) {
       this.#ctrlStream = undefined;
@@ -346,7 +346,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   }
 
   /** The first message of a response, if it could be encoded at once. There may be more. */
-  #deliver(response: WatchResponse, sent: Sent): Message | undefined {
+  #deliver(response: WatchResponse, sent: SentCounts): Message | undefined {
     const { kind, watchers, list } = response;
     if (kind === 'progress') sent.progress++;
     else sent.responses += watchers.length;

@@ -7,12 +7,12 @@ import { PermissionReview } from './permission-review.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import { SendLoops } from './send-loops.ts';
 import { ServerWatchStream } from './server-watch-stream.ts';
-import type { WatchOptions, WatchService } from './watch-service.ts';
+import type { WatchService, WatchServiceOptions } from './watch-service.ts';
 
 /** A fragment may be larger than the largest request by this. */
 const FRAGMENT_OVERHEAD_BYTES: number = 512 * 1024;
 
-export function watchMethod(options: WatchOptions): Method {
+export function watchMethod(options: WatchServiceOptions): Method {
   const scheduler = new Scheduler(options.clock);
   const encoder = new ResponseEncoder(options.header);
   const sendLoops = new SendLoops(options.clock, (kind, seconds, messages, events, latencyMs) => {

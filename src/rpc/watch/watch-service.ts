@@ -9,7 +9,7 @@ import type { HeaderSource, ResponseEncoder } from './response-encoder.ts';
 import type { SendLoops, SentObserver } from './send-loops.ts';
 import type { WatchAccess } from './watch-authorizer.ts';
 
-export interface WatchOptions {
+export interface WatchServiceOptions {
   readonly watchable: WatchableStore;
   readonly clock: Clock;
   readonly prng: Prng;
@@ -25,7 +25,7 @@ export interface WatchOptions {
 }
 
 export interface WatchService {
-  readonly options: WatchOptions;
+  readonly options: WatchServiceOptions;
   readonly encoder: ResponseEncoder;
   readonly delivery: Delivery;
   /** For requests and permission checks. */

@@ -9,7 +9,7 @@
 import { type Bytes, Status } from '../../base/index.ts';
 import { lengthOf, type StreamedMessage, streamedMessage } from '../../codec/index.ts';
 import type { CallStatus, Message } from '../port.ts';
-import { END_OF_STREAM, ErrorCode, WINDOW_BYTES_MAX } from './frame.ts';
+import { END_OF_STREAM, Http2Code, WINDOW_BYTES_MAX } from './frame.ts';
 import { IncomingParts } from './incoming-parts.ts';
 import { DATA_FRAME_BYTES_MAX, STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES } from './limits.ts';
 import { MessageReader } from './message-reader.ts';
@@ -105,7 +105,7 @@ export class ClientCall implements Sender {
 
   /** Ends the call now. The listener is not called again. */
   cancel(): void {
-    this.#leave(ErrorCode.cancel);
+    this.#leave(Http2Code.cancel);
   }
 
   /** Holds the server back. What it has sent already still arrives, at most STREAM_WINDOW_BYTES. */
@@ -188,7 +188,7 @@ export class ClientCall implements Sender {
   over(status: CallStatus): void {
     if (this.#isOver) return;
     // A server that has said everything needs no reset.
-    this.#leave(this.#hasEnded ? undefined : ErrorCode.noError);
+    this.#leave(this.#hasEnded ? undefined : Http2Code.noError);
     this.#listener.ended(status);
   }
 
@@ -196,11 +196,11 @@ export class ClientCall implements Sender {
 
   #fail(code: Status, message: string): void {
     if (this.#isOver) return;
-    this.#leave(ErrorCode.cancel);
+    this.#leave(Http2Code.cancel);
     this.#listener.ended({ code, message });
   }
 
-  #leave(reset: ErrorCode | undefined): void {
+  #leave(reset: Http2Code | undefined): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#parts?.end();

@@ -17,9 +17,9 @@ import type { CallStatus, Message } from '../port.ts';
 import { type CallHost, type CallListener, ClientCall } from './client-call.ts';
 import {
   ConnectionError,
-  ErrorCode,
   FrameFlag,
   FrameType,
+  Http2Code,
   headerBlockIn,
   PREFACE,
   readUint32,
@@ -211,7 +211,7 @@ export class ClientConnection implements FrameSink, CallHost {
 
   frame(type: number, flags: number, streamId: number, payload: Buffer): void {
     if (!this.#hasSettings && type !== FrameType.settings) {
-      throw new ConnectionError(ErrorCode.protocolError, 'SETTINGS come first');
+      throw new ConnectionError(Http2Code.protocolError, 'SETTINGS come first');
     }
     switch (type) {
       case FrameType.headers:
@@ -230,7 +230,7 @@ export class ClientConnection implements FrameSink, CallHost {
         return this.#goAway(payload);
       case FrameType.pushPromise:
       case FrameType.continuation:
-        throw new ConnectionError(ErrorCode.protocolError, `a frame of type ${type}, which nobody has asked for`);
+        throw new ConnectionError(Http2Code.protocolError, `a frame of type ${type}, which nobody has asked for`);
       default:
         return undefined;
     }
@@ -239,7 +239,7 @@ export class ClientConnection implements FrameSink, CallHost {
   #headers(flags: number, streamId: number, payload: Buffer): void {
     this.#expectBegun(streamId);
     if ((flags & FrameFlag.endHeaders) === 0) {
-      throw new ConnectionError(ErrorCode.enhanceYourCalm, 'headers that do not fit into a frame');
+      throw new ConnectionError(Http2Code.enhanceYourCalm, 'headers that do not fit into a frame');
     }
     const fields = this.#decoder.decode(headerBlockIn(flags, streamId, payload));
     const status = responseStatus(fields, (flags & FrameFlag.endStream) !== 0);
@@ -259,7 +259,7 @@ export class ClientConnection implements FrameSink, CallHost {
   }
 
   #windowUpdate(streamId: number, payload: Buffer): void {
-    if (payload.length !== 4) throw new ConnectionError(ErrorCode.frameSizeError, 'WINDOW_UPDATE of a wrong size');
+    if (payload.length !== 4) throw new ConnectionError(Http2Code.frameSizeError, 'WINDOW_UPDATE of a wrong size');
     const bytes = readUint32(payload, 0) & 0x7fff_ffff;
     if (streamId === 0) return openWindow(this.transmitter, bytes);
     this.#expectBegun(streamId);
@@ -270,7 +270,7 @@ export class ClientConnection implements FrameSink, CallHost {
 
   /** The server finishes the calls up to the last id in the frame. */
   #goAway(payload: Buffer): void {
-    if (payload.length < 8) throw new ConnectionError(ErrorCode.frameSizeError, 'GOAWAY of a wrong size');
+    if (payload.length < 8) throw new ConnectionError(Http2Code.frameSizeError, 'GOAWAY of a wrong size');
     const last = readUint32(payload, 0) & 0x7fff_ffff;
     this.#problem ??=
       `the server takes no more calls (${readUint32(payload, 4)}) ${payload.toString('utf8', 8)}`.trim();
@@ -281,7 +281,7 @@ export class ClientConnection implements FrameSink, CallHost {
 
   #expectBegun(streamId: number): void {
     if (streamId % 2 === 0 || streamId >= this.#nextId) {
-      throw new ConnectionError(ErrorCode.protocolError, `a frame of stream ${streamId}, which nobody has begun`);
+      throw new ConnectionError(Http2Code.protocolError, `a frame of stream ${streamId}, which nobody has begun`);
     }
   }
 
@@ -334,12 +334,12 @@ function requestHeaders({ scheme, authority }: ClientConnectionOptions, path: st
 }
 
 function resetStatus(payload: Buffer): CallStatus {
-  if (payload.length !== 4) throw new ConnectionError(ErrorCode.frameSizeError, 'RST_STREAM of a wrong size');
+  if (payload.length !== 4) throw new ConnectionError(Http2Code.frameSizeError, 'RST_STREAM of a wrong size');
   const error = readUint32(payload, 0);
-  const message = error === ErrorCode.refusedStream ? REFUSED_STREAM : `the server has reset the call (${error})`;
+  const message = error === Http2Code.refusedStream ? REFUSED_STREAM : `the server has reset the call (${error})`;
   return { code: Status.unavailable, message };
 }
 
 function openWindow(whose: { openWindow(bytes: number): boolean }, bytes: number): void {
-  if (!whose.openWindow(bytes)) throw new ConnectionError(ErrorCode.flowControlError, 'a window too large');
+  if (!whose.openWindow(bytes)) throw new ConnectionError(Http2Code.flowControlError, 'a window too large');
 }

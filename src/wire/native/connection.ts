@@ -20,9 +20,9 @@ import type { ServeHttp } from '../server.ts';
 import {
   ConnectionError,
   dependsOn,
-  ErrorCode,
   FrameFlag,
   FrameType,
+  Http2Code,
   headerBlockIn,
   readUint32,
   STREAM_ID_MAX,
@@ -37,7 +37,7 @@ import { type HttpHead, type NoHead, OpenBlock, type RequestHead, RequestHeads }
 import { ResetPolicy } from './reset-policy.ts';
 import { httpRejection, trailersOnly } from './response-headers.ts';
 import { INITIAL_SETTINGS, ownSettings, settingsAfter, windowAdded } from './settings.ts';
-import { type Route, Stream } from './stream.ts';
+import { type MethodRoute, Stream } from './stream.ts';
 import type { CallStream, OpenStream, StreamHost } from './stream-host.ts';
 import { StreamTable } from './stream-table.ts';
 import { Transmitter } from './transmitter.ts';
@@ -61,7 +61,7 @@ export interface ConnectionContext {
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
   readonly clientPingMinMs: number;
-  readonly routes: ReadonlyMap<string, Route>;
+  readonly routes: ReadonlyMap<string, MethodRoute>;
   readonly http: ServeHttp | undefined;
   readonly held: HeldBytes;
   /** Called for a bug of the server, which ends only the connection where it showed. */
@@ -117,7 +117,7 @@ export class Connection implements FrameSink, StreamHost {
     this.#socket = socket;
     this.peer = peer.address;
     this.commonName = peer.commonName;
-    this.#held = context.held.open(() => this.#fail(ErrorCode.enhanceYourCalm, 'too much is waiting to be read'));
+    this.#held = context.held.open(() => this.#fail(Http2Code.enhanceYourCalm, 'too much is waiting to be read'));
     this.transmitter = new Transmitter(socket, context.writes, this.#held, (error) => this.#failed(error));
     this.#pings = new PingPolicy(context.clientPingMinMs);
     this.#deadline = context.clock.after(limits.HANDSHAKE_MS_MAX, () => socket.destroy());
@@ -147,7 +147,7 @@ export class Connection implements FrameSink, StreamHost {
   drain(): void {
     if (this.#state !== 'open') return;
     this.#state = 'goingAway';
-    this.transmitter.goAway(STREAM_ID_MAX, ErrorCode.noError, '');
+    this.transmitter.goAway(STREAM_ID_MAX, Http2Code.noError, '');
     this.transmitter.control(FrameType.ping, 0, 0, SHUTDOWN_PING_PAYLOAD);
     this.#shutdownTimer = this.clock.after(limits.SHUTDOWN_PING_MS_MAX, () => this.#acceptNoMore());
     for (const stream of this.#streams.all()) stream.shutDown();
@@ -157,7 +157,7 @@ export class Connection implements FrameSink, StreamHost {
     if (this.#state === 'over' || this.#state === 'draining') return;
     this.#shutdownTimer?.cancel();
     this.#state = 'draining';
-    this.transmitter.goAway(this.#streams.lastId, ErrorCode.noError, '');
+    this.transmitter.goAway(this.#streams.lastId, Http2Code.noError, '');
     for (const stream of this.#streams.all()) stream.shutDown();
     this.#closeIfDone();
   }
@@ -209,25 +209,25 @@ export class Connection implements FrameSink, StreamHost {
   dataBegin(streamId: number, payloadBytes: number): void {
     this.#expectNoBlock();
     if (streamId === 0 || this.#streams.isIdle(streamId))
-      throw new ConnectionError(ErrorCode.protocolError, 'DATA of no stream');
+      throw new ConnectionError(Http2Code.protocolError, 'DATA of no stream');
     this.#receiveWindow -= payloadBytes;
     if (this.#receiveWindow < 0)
-      throw new ConnectionError(ErrorCode.flowControlError, 'more than the window of the connection');
+      throw new ConnectionError(Http2Code.flowControlError, 'more than the window of the connection');
     this.#dataBytes = payloadBytes;
     const stream = this.#streams.get(streamId);
     this.#dataId = streamId;
     if (stream === undefined) {
       // Unless the frame was sent before the client knew that the server had ended the stream.
-      if (this.#streams.past(streamId) !== 'cutShort') this.#streamError(streamId, ErrorCode.streamClosed);
-    } else if (stream.isHalfClosed) this.#streamError(streamId, ErrorCode.streamClosed);
-    else if (!stream.takeFromWindow(payloadBytes)) this.#streamError(streamId, ErrorCode.flowControlError);
+      if (this.#streams.past(streamId) !== 'cutShort') this.#streamError(streamId, Http2Code.streamClosed);
+    } else if (stream.isHalfClosed) this.#streamError(streamId, Http2Code.streamClosed);
+    else if (!stream.takeFromWindow(payloadBytes)) this.#streamError(streamId, Http2Code.flowControlError);
     else this.#dataStream = stream;
   }
 
   data(content: Buffer): void {
     if (this.#dataStream === undefined) return;
     if (this.#streams.isAsPromised(this.#dataId, content.length, false)) this.#dataStream.receive(content);
-    else this.#streamError(this.#dataId, ErrorCode.protocolError);
+    else this.#streamError(this.#dataId, Http2Code.protocolError);
   }
 
   dataEnd(isEndOfStream: boolean): void {
@@ -247,7 +247,7 @@ export class Connection implements FrameSink, StreamHost {
   frame(type: number, flags: number, streamId: number, payload: Buffer): void {
     if (type !== FrameType.continuation) this.#expectNoBlock();
     if (!this.#hasSettings && type !== FrameType.settings)
-      throw new ConnectionError(ErrorCode.protocolError, 'SETTINGS come first');
+      throw new ConnectionError(Http2Code.protocolError, 'SETTINGS come first');
     switch (type) {
       case FrameType.headers:
         return this.#headers(flags, streamId, payload);
@@ -262,16 +262,16 @@ export class Connection implements FrameSink, StreamHost {
       case FrameType.windowUpdate:
         return this.#windowUpdate(streamId, payload);
       case FrameType.goAway:
-        if (streamId !== 0) throw new ConnectionError(ErrorCode.protocolError, 'GOAWAY of a stream');
+        if (streamId !== 0) throw new ConnectionError(Http2Code.protocolError, 'GOAWAY of a stream');
         // The client opens no more streams. Those that are open are finished.
         return this.#countControl();
       case FrameType.priority:
-        if (streamId === 0) throw new ConnectionError(ErrorCode.protocolError, 'PRIORITY of no stream');
-        if (payload.length !== 5) return this.#streamError(streamId, ErrorCode.frameSizeError);
-        if (dependsOn(payload, 0) === streamId) return this.#streamError(streamId, ErrorCode.protocolError);
+        if (streamId === 0) throw new ConnectionError(Http2Code.protocolError, 'PRIORITY of no stream');
+        if (payload.length !== 5) return this.#streamError(streamId, Http2Code.frameSizeError);
+        if (dependsOn(payload, 0) === streamId) return this.#streamError(streamId, Http2Code.protocolError);
         return this.#countControl();
       case FrameType.pushPromise:
-        throw new ConnectionError(ErrorCode.protocolError, 'a client that pushes');
+        throw new ConnectionError(Http2Code.protocolError, 'a client that pushes');
       default:
         return this.#countControl();
     }
@@ -280,7 +280,7 @@ export class Connection implements FrameSink, StreamHost {
   // ---- Calls ----
 
   #headers(flags: number, streamId: number, payload: Buffer): void {
-    if (streamId % 2 === 0) throw new ConnectionError(ErrorCode.protocolError, 'HEADERS of no stream of a client');
+    if (streamId % 2 === 0) throw new ConnectionError(Http2Code.protocolError, 'HEADERS of no stream of a client');
     const isEndOfStream = (flags & FrameFlag.endStream) !== 0;
     const part = headerBlockIn(flags, streamId, payload);
     if ((flags & FrameFlag.endHeaders) !== 0) this.#readBlock(streamId, isEndOfStream, part);
@@ -289,7 +289,7 @@ export class Connection implements FrameSink, StreamHost {
 
   #continuation(flags: number, streamId: number, payload: Buffer): void {
     const block = this.#block;
-    if (block?.streamId !== streamId) throw new ConnectionError(ErrorCode.protocolError, 'CONTINUATION of nothing');
+    if (block?.streamId !== streamId) throw new ConnectionError(Http2Code.protocolError, 'CONTINUATION of nothing');
     block.add(payload);
     if ((flags & FrameFlag.endHeaders) === 0) return;
     this.#block = undefined;
@@ -307,8 +307,8 @@ export class Connection implements FrameSink, StreamHost {
     this.#decoder.decode(block);
     const stream = this.#streams.get(streamId);
     if (stream === undefined) this.#expectCrossed(streamId);
-    else if (stream.isHalfClosed) return this.#streamError(streamId, ErrorCode.streamClosed);
-    else if (!isEndOfStream) return this.#streamError(streamId, ErrorCode.protocolError);
+    else if (stream.isHalfClosed) return this.#streamError(streamId, Http2Code.streamClosed);
+    else if (!isEndOfStream) return this.#streamError(streamId, Http2Code.protocolError);
     if (isEndOfStream) this.#halfClose(streamId, stream);
     return undefined;
   }
@@ -316,20 +316,20 @@ export class Connection implements FrameSink, StreamHost {
   /** HEADERS arrived for a stream that is over. That is allowed only if the server ended it first. */
   #expectCrossed(streamId: number): void {
     const past = this.#streams.past(streamId);
-    if (past === 'ended') throw new ConnectionError(ErrorCode.streamClosed, 'HEADERS of a stream that has ended');
-    if (past === 'never') throw new ConnectionError(ErrorCode.protocolError, 'a stream that comes too late');
+    if (past === 'ended') throw new ConnectionError(Http2Code.streamClosed, 'HEADERS of a stream that has ended');
+    if (past === 'never') throw new ConnectionError(Http2Code.protocolError, 'a stream that comes too late');
   }
 
   /** The client has sent everything on this stream, which may already be over here. */
   #halfClose(streamId: number, stream: OpenStream | undefined): void {
     if (stream === undefined) this.#streams.ended(streamId);
     else if (this.#streams.isAsPromised(streamId, 0, true)) stream.halfClose();
-    else this.#streamError(streamId, ErrorCode.protocolError);
+    else this.#streamError(streamId, Http2Code.protocolError);
   }
 
   #beginStream(streamId: number, isEndOfStream: boolean, head: RequestHead | NoHead): void {
-    if (head === 'malformed') return this.#streamError(streamId, ErrorCode.protocolError);
-    if (head === 'tooLarge') return this.#streamError(streamId, ErrorCode.enhanceYourCalm);
+    if (head === 'malformed') return this.#streamError(streamId, Http2Code.protocolError);
+    if (head === 'tooLarge') return this.#streamError(streamId, Http2Code.enhanceYourCalm);
     if (this.#state === 'draining' || this.#streams.size >= Math.min(this.#context.streamsMax, limits.STREAMS_MAX)) {
       return this.#refuseStream(streamId);
     }
@@ -359,7 +359,7 @@ export class Connection implements FrameSink, StreamHost {
       this.#httpStreams--;
       this.#attempt(() => {
         if (response !== 'http1Only') stream.respond(response, method !== 'HEAD');
-        else if (this.#streams.get(streamId) === stream) this.#reset(streamId, ErrorCode.http11Required);
+        else if (this.#streams.get(streamId) === stream) this.#reset(streamId, Http2Code.http11Required);
       });
     });
     return undefined;
@@ -368,20 +368,20 @@ export class Connection implements FrameSink, StreamHost {
   /** Rejects a stream because too many are open. The client may try again. */
   #refuseStream(streamId: number): void {
     this.#resets.completed();
-    this.transmitter.resetStream(streamId, ErrorCode.refusedStream);
+    this.transmitter.resetStream(streamId, Http2Code.refusedStream);
   }
 
   /** Rejects a call before it begins. */
   #reject(streamId: number, isEndOfStream: boolean, response: Buffer): void {
     this.#resets.completed();
     this.transmitter.frame(response, streamId);
-    if (!isEndOfStream) this.transmitter.resetStream(streamId, ErrorCode.noError);
+    if (!isEndOfStream) this.transmitter.resetStream(streamId, Http2Code.noError);
   }
 
   #resetStream(streamId: number, payload: Buffer): void {
-    if (payload.length !== 4) throw new ConnectionError(ErrorCode.frameSizeError, 'RST_STREAM of a wrong size');
+    if (payload.length !== 4) throw new ConnectionError(Http2Code.frameSizeError, 'RST_STREAM of a wrong size');
     if (streamId === 0 || this.#streams.isIdle(streamId))
-      throw new ConnectionError(ErrorCode.protocolError, 'RST_STREAM of no stream');
+      throw new ConnectionError(Http2Code.protocolError, 'RST_STREAM of no stream');
     const stream = this.#streams.get(streamId);
     if (this.#resets.isTooManyAt(this.clock.now(), stream?.startedAt)) throw tooManyResets();
     stream?.cancel();
@@ -390,13 +390,13 @@ export class Connection implements FrameSink, StreamHost {
   }
 
   /** Ends a stream whose rules the client has broken. */
-  #streamError(streamId: number, code: ErrorCode): void {
+  #streamError(streamId: number, code: Http2Code): void {
     this.#dataStream = undefined;
     this.#reset(streamId, code);
     if (this.#resets.isBrokenTooOftenAt(this.clock.now())) throw tooManyResets();
   }
 
-  #reset(streamId: number, code: ErrorCode): void {
+  #reset(streamId: number, code: Http2Code): void {
     this.#streams.get(streamId)?.cancel();
     this.#remove(streamId);
     this.transmitter.resetStream(streamId, code);
@@ -405,12 +405,12 @@ export class Connection implements FrameSink, StreamHost {
   // ---- The connection itself ----
 
   #takeSettings(flags: number, streamId: number, payload: Buffer): void {
-    if (streamId !== 0) throw new ConnectionError(ErrorCode.protocolError, 'SETTINGS of a stream');
+    if (streamId !== 0) throw new ConnectionError(Http2Code.protocolError, 'SETTINGS of a stream');
     const isAck = (flags & FrameFlag.ack) !== 0;
     if (isAck && payload.length > 0)
-      throw new ConnectionError(ErrorCode.frameSizeError, 'an acknowledgement with content');
+      throw new ConnectionError(Http2Code.frameSizeError, 'an acknowledgement with content');
     if (this.#settings.isExceededAt(this.clock.now()))
-      throw new ConnectionError(ErrorCode.enhanceYourCalm, 'too many SETTINGS');
+      throw new ConnectionError(Http2Code.enhanceYourCalm, 'too many SETTINGS');
     if (isAck) return;
     if (!this.#hasSettings) this.#deadline.cancel();
     this.#hasSettings = true;
@@ -421,13 +421,13 @@ export class Connection implements FrameSink, StreamHost {
     const change = this.#peerSettings.streamWindow - before.streamWindow;
     if (change === 0) return;
     for (const stream of this.#streams.all()) {
-      if (!stream.openWindow(change)) throw new ConnectionError(ErrorCode.flowControlError, 'a window too large');
+      if (!stream.openWindow(change)) throw new ConnectionError(Http2Code.flowControlError, 'a window too large');
     }
   }
 
   #ping(flags: number, streamId: number, payload: Buffer): void {
-    if (streamId !== 0) throw new ConnectionError(ErrorCode.protocolError, 'PING of a stream');
-    if (payload.length !== 8) throw new ConnectionError(ErrorCode.frameSizeError, 'PING of a wrong size');
+    if (streamId !== 0) throw new ConnectionError(Http2Code.protocolError, 'PING of a stream');
+    if (payload.length !== 8) throw new ConnectionError(Http2Code.frameSizeError, 'PING of a wrong size');
     if ((flags & FrameFlag.ack) !== 0) {
       if (this.#state === 'goingAway' && payload.equals(SHUTDOWN_PING_PAYLOAD)) this.#acceptNoMore();
       return this.#countControl();
@@ -436,35 +436,35 @@ export class Connection implements FrameSink, StreamHost {
     if (!this.#pings.isForgiven) this.#countControl();
     this.transmitter.acknowledge(FrameType.ping, payload);
     if (this.#pings.isTooManyAt(this.clock.now(), this.#streams.size > 0)) {
-      throw new ConnectionError(ErrorCode.enhanceYourCalm, 'too_many_pings');
+      throw new ConnectionError(Http2Code.enhanceYourCalm, 'too_many_pings');
     }
   }
 
   #windowUpdate(streamId: number, payload: Buffer): void {
-    if (payload.length !== 4) throw new ConnectionError(ErrorCode.frameSizeError, 'WINDOW_UPDATE of a wrong size');
+    if (payload.length !== 4) throw new ConnectionError(Http2Code.frameSizeError, 'WINDOW_UPDATE of a wrong size');
     const bytes = readUint32(payload, 0) & 0x7fff_ffff;
     if (streamId === 0) {
-      if (bytes === 0) throw new ConnectionError(ErrorCode.protocolError, 'WINDOW_UPDATE by nothing');
+      if (bytes === 0) throw new ConnectionError(Http2Code.protocolError, 'WINDOW_UPDATE by nothing');
       if (!this.transmitter.openWindow(bytes))
-        throw new ConnectionError(ErrorCode.flowControlError, 'a window too large');
+        throw new ConnectionError(Http2Code.flowControlError, 'a window too large');
       return;
     }
     if (this.#streams.isIdle(streamId))
-      throw new ConnectionError(ErrorCode.protocolError, 'WINDOW_UPDATE of no stream');
+      throw new ConnectionError(Http2Code.protocolError, 'WINDOW_UPDATE of no stream');
     const stream = this.#streams.get(streamId);
     if (stream === undefined) return;
-    if (bytes === 0) this.#streamError(streamId, ErrorCode.protocolError);
-    else if (!stream.openWindow(bytes)) this.#streamError(streamId, ErrorCode.flowControlError);
+    if (bytes === 0) this.#streamError(streamId, Http2Code.protocolError);
+    else if (!stream.openWindow(bytes)) this.#streamError(streamId, Http2Code.flowControlError);
   }
 
   #expectNoBlock(): void {
     if (this.#block !== undefined)
-      throw new ConnectionError(ErrorCode.protocolError, 'a header block that is broken off');
+      throw new ConnectionError(Http2Code.protocolError, 'a header block that is broken off');
   }
 
   #countControl(): void {
     if (this.#controls.isExceededAt(this.clock.now()))
-      throw new ConnectionError(ErrorCode.enhanceYourCalm, 'too many control frames');
+      throw new ConnectionError(Http2Code.enhanceYourCalm, 'too many control frames');
   }
 
   // ---- StreamHost ----
@@ -520,10 +520,10 @@ export class Connection implements FrameSink, StreamHost {
   #failed(error: unknown): void {
     if (error instanceof ConnectionError) return this.#fail(error.code, error.message);
     this.#context.onError(error);
-    return this.#fail(ErrorCode.internalError, 'internal error');
+    return this.#fail(Http2Code.internalError, 'internal error');
   }
 
-  #fail(code: ErrorCode, message: string): void {
+  #fail(code: Http2Code, message: string): void {
     if (this.#state === 'over') return;
     this.#state = 'over';
     if (!this.#parser.hasPreface) return void this.#socket.destroy();
@@ -576,5 +576,5 @@ function unknownMethod(path: string): CallStatus {
 }
 
 function tooManyResets(): ConnectionError {
-  return new ConnectionError(ErrorCode.enhanceYourCalm, 'too many resets');
+  return new ConnectionError(Http2Code.enhanceYourCalm, 'too many resets');
 }

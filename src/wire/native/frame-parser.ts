@@ -10,11 +10,11 @@
 
 import {
   ConnectionError,
-  ErrorCode,
   FRAME_BYTES_MAX,
   FRAME_HEADER_BYTES,
   FrameFlag,
   FrameType,
+  Http2Code,
   PREFACE,
   readUint32,
 } from './frame.ts';
@@ -82,7 +82,7 @@ export class FrameParser {
   #readPreface(chunk: Buffer): number {
     let at = 0;
     for (; at < chunk.length && this.#prefaceBytes < PREFACE.length; at++, this.#prefaceBytes++) {
-      if (chunk[at] !== PREFACE[this.#prefaceBytes]) throw new ConnectionError(ErrorCode.protocolError, 'bad preface');
+      if (chunk[at] !== PREFACE[this.#prefaceBytes]) throw new ConnectionError(Http2Code.protocolError, 'bad preface');
     }
     return at;
   }
@@ -103,14 +103,14 @@ export class FrameParser {
 
   #begin(bytes: Buffer, at: number): void {
     const length = readUint32(bytes, at) >>> 8;
-    if (length > FRAME_BYTES_MAX) throw new ConnectionError(ErrorCode.frameSizeError, `a frame of ${length} bytes`);
+    if (length > FRAME_BYTES_MAX) throw new ConnectionError(Http2Code.frameSizeError, `a frame of ${length} bytes`);
     this.#type = bytes[at + 3] ?? 0;
     this.#flags = bytes[at + 4] ?? 0;
     this.#streamId = readUint32(bytes, at + 5) & 0x7fff_ffff;
     this.#bytesLeft = length;
     if (this.#type === FrameType.data) {
       const isPadded = (this.#flags & FrameFlag.padded) !== 0;
-      if (isPadded && length === 0) throw new ConnectionError(ErrorCode.frameSizeError, 'no room for the padding');
+      if (isPadded && length === 0) throw new ConnectionError(Http2Code.frameSizeError, 'no room for the padding');
       this.#paddingBytes = isPadded ? UNREAD : 0;
       this.#sink.dataBegin(this.#streamId, length);
     }
@@ -122,7 +122,7 @@ export class FrameParser {
     let at = from;
     if (this.#paddingBytes === UNREAD) {
       this.#paddingBytes = chunk[at++] ?? 0;
-      if (this.#paddingBytes >= this.#bytesLeft) throw new ConnectionError(ErrorCode.protocolError, 'too much padding');
+      if (this.#paddingBytes >= this.#bytesLeft) throw new ConnectionError(Http2Code.protocolError, 'too much padding');
       this.#bytesLeft--;
     }
     const content = Math.min(this.#bytesLeft - this.#paddingBytes, chunk.length - at);

@@ -47,7 +47,7 @@ export const SettingId = {
   headerListBytesMax: 6,
 } as const;
 
-export const ErrorCode = {
+export const Http2Code = {
   noError: 0,
   protocolError: 1,
   internalError: 2,
@@ -61,14 +61,14 @@ export const ErrorCode = {
   enhanceYourCalm: 11,
   http11Required: 13,
 } as const;
-export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
+export type Http2Code = (typeof Http2Code)[keyof typeof Http2Code];
 
 /** The client has broken a rule that ends the connection. `message` goes to it in GOAWAY. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
-  readonly code: ErrorCode;
+  readonly code: Http2Code;
 
-  constructor(code: ErrorCode, message: string) {
+  constructor(code: Http2Code, message: string) {
     super(message);
     this.code = code;
   }
@@ -93,11 +93,11 @@ export function headerBlockIn(flags: number, streamId: number, payload: Buffer):
   const isPadded = (flags & FrameFlag.padded) !== 0;
   const hasPriority = (flags & FrameFlag.priority) !== 0;
   const from = (isPadded ? 1 : 0) + (hasPriority ? 5 : 0);
-  if (payload.length < from) throw new ConnectionError(ErrorCode.frameSizeError, 'HEADERS cut off');
+  if (payload.length < from) throw new ConnectionError(Http2Code.frameSizeError, 'HEADERS cut off');
   const to = payload.length - (isPadded ? (payload[0] ?? 0) : 0);
-  if (to < from) throw new ConnectionError(ErrorCode.protocolError, 'too much padding');
+  if (to < from) throw new ConnectionError(Http2Code.protocolError, 'too much padding');
   if (hasPriority && dependsOn(payload, from - 5) === streamId) {
-    throw new ConnectionError(ErrorCode.protocolError, 'a stream that depends on itself');
+    throw new ConnectionError(Http2Code.protocolError, 'a stream that depends on itself');
   }
   return payload.subarray(from, to);
 }

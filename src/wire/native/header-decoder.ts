@@ -14,7 +14,7 @@
  * on the table that it leaves.
  */
 
-import { ConnectionError, ErrorCode } from './frame.ts';
+import { ConnectionError, Http2Code } from './frame.ts';
 import { ENTRY_OVERHEAD_BYTES, type HeaderField, HeaderTable } from './header-table.ts';
 import { huffmanDecoded } from './huffman.ts';
 
@@ -47,7 +47,7 @@ export class HeaderDecoder {
     while (this.#at < block.length) {
       const first = block[this.#at] ?? 0;
       if ((first & 0xe0) === 0x20) {
-        if (!isFirst) throw new ConnectionError(ErrorCode.compressionError, 'a table size after a field');
+        if (!isFirst) throw new ConnectionError(Http2Code.compressionError, 'a table size after a field');
         this.#table.resize(this.#integer(0x1f));
         continue;
       }
@@ -82,7 +82,7 @@ export class HeaderDecoder {
       value += (byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
-    throw new ConnectionError(ErrorCode.compressionError, 'a number too large');
+    throw new ConnectionError(Http2Code.compressionError, 'a number too large');
   }
 
   #text(): string {
@@ -90,14 +90,14 @@ export class HeaderDecoder {
     const length = this.#integer(0x7f);
     const from = this.#at;
     const to = from + length;
-    if (to > this.#block.length) throw new ConnectionError(ErrorCode.compressionError, 'a text that is cut off');
+    if (to > this.#block.length) throw new ConnectionError(Http2Code.compressionError, 'a text that is cut off');
     this.#at = to;
     return isHuffman ? huffmanDecoded(this.#block, from, to) : this.#block.toString('latin1', from, to);
   }
 
   #byte(): number {
     const byte = this.#block[this.#at++];
-    if (byte === undefined) throw new ConnectionError(ErrorCode.compressionError, 'a header block that is cut off');
+    if (byte === undefined) throw new ConnectionError(Http2Code.compressionError, 'a header block that is cut off');
     return byte;
   }
 }

@@ -7,7 +7,7 @@
  * An entry counts its bytes and 32 more. The dynamic table has a maximum size; the oldest entries leave it first.
  */
 
-import { ConnectionError, ErrorCode } from './frame.ts';
+import { ConnectionError, Http2Code } from './frame.ts';
 
 /** The size of the dynamic table that a sender may use: the protocol's default, which the server never changes. */
 export const TABLE_BYTES_MAX = 4096;
@@ -117,7 +117,7 @@ export class HeaderTable {
         : age < this.#count
           ? this.#entries[(this.#next - 1 - age) & (SLOTS - 1)]
           : undefined;
-    if (entry === undefined) throw new ConnectionError(ErrorCode.compressionError, `no header ${index}`);
+    if (entry === undefined) throw new ConnectionError(Http2Code.compressionError, `no header ${index}`);
     return entry;
   }
 
@@ -136,7 +136,7 @@ export class HeaderTable {
   /** The sender changes how much is remembered, within what we allow. */
   resize(bytesMax: number): void {
     if (bytesMax > TABLE_BYTES_MAX)
-      throw new ConnectionError(ErrorCode.compressionError, `a table of ${bytesMax} bytes`);
+      throw new ConnectionError(Http2Code.compressionError, `a table of ${bytesMax} bytes`);
     this.#changes++;
     this.#bytesMax = bytesMax;
     this.#shrinkTo(bytesMax);

@@ -10,7 +10,7 @@
  * way. No code is shorter than five bits, so there is one symbol at most.
  */
 
-import { ConnectionError, ErrorCode } from './frame.ts';
+import { ConnectionError, Http2Code } from './frame.ts';
 
 const SYMBOLS = 257;
 const EOS = 256;
@@ -100,9 +100,9 @@ export function huffmanDecoded(bytes: Uint8Array, from: number, to: number): str
       const symbol = SYMBOL[step] ?? NO_SYMBOL;
       if (symbol !== NO_SYMBOL) text[length++] = symbol;
       node = NEXT[step] ?? FAILED;
-      if (node === FAILED) throw new ConnectionError(ErrorCode.compressionError, 'EOS within a text');
+      if (node === FAILED) throw new ConnectionError(Http2Code.compressionError, 'EOS within a text');
     }
   }
-  if (!ENDS.has(node)) throw new ConnectionError(ErrorCode.compressionError, 'a text with bad padding');
+  if (!ENDS.has(node)) throw new ConnectionError(Http2Code.compressionError, 'a text with bad padding');
   return text.toString('latin1', 0, length);
 }

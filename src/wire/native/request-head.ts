@@ -12,7 +12,7 @@
 import { Status } from '../../base/index.ts';
 import { timeoutMsOf } from '../grpc-timeout.ts';
 import type { CallStatus } from '../port.ts';
-import { ConnectionError, ErrorCode } from './frame.ts';
+import { ConnectionError, Http2Code } from './frame.ts';
 import type { HeaderDecoder } from './header-decoder.ts';
 import type { HeaderField } from './header-table.ts';
 import { CONTINUATIONS_MAX, HEADER_BLOCK_BYTES_MAX } from './limits.ts';
@@ -182,7 +182,7 @@ export class OpenBlock {
     this.#parts.push(Buffer.from(part));
     this.#bytes += part.length;
     if (this.#bytes > HEADER_BLOCK_BYTES_MAX || this.#parts.length > CONTINUATIONS_MAX) {
-      throw new ConnectionError(ErrorCode.enhanceYourCalm, 'a header block too large');
+      throw new ConnectionError(Http2Code.enhanceYourCalm, 'a header block too large');
     }
   }
 

@@ -19,7 +19,7 @@ import { FRAME_BYTES_MAX, FRAME_HEADER_BYTES, FrameFlag, FrameType, writeUint32 
 import { STATIC_TABLE } from './header-table.ts';
 import { HEADER_BLOCK_BYTES_MAX } from './limits.ts';
 
-type Field = readonly [name: string, value: string];
+type NameValue = readonly [name: string, value: string];
 
 /** The longest status text, so that it fits into a frame with the other fields. */
 const STATUS_TEXT_BYTES_MAX = 8 * 1024;
@@ -27,7 +27,7 @@ const STATUS_TEXT_BYTES_MAX = 8 * 1024;
 /** "The table has the size 0", which is said once on a connection. */
 const TABLE_SIZE_BYTES = 1;
 
-const RESPONSE: readonly Field[] = [
+const RESPONSE: readonly NameValue[] = [
   [':status', '200'],
   ['content-type', 'application/grpc'],
   ['grpc-accept-encoding', 'identity,gzip'],
@@ -54,13 +54,13 @@ export function httpRejection(httpStatus: number): Buffer {
 
 /** For the response to such a request. Names become lower case, as HTTP/2 demands. */
 export function httpHeaders(httpStatus: number, headers: Readonly<Record<string, string>>): Buffer {
-  const fields = Object.entries(headers).map(([name, value]): Field => [name.toLowerCase(), value]);
+  const fields = Object.entries(headers).map(([name, value]): NameValue => [name.toLowerCase(), value]);
   return headersFrame([[':status', String(httpStatus)], ...fields], false);
 }
 
-function statusFields({ code, message }: CallStatus): Field[] {
+function statusFields({ code, message }: CallStatus): NameValue[] {
   const text = Buffer.from(message).subarray(0, STATUS_TEXT_BYTES_MAX / 3);
-  const fields: Field[] = [['grpc-status', String(code)]];
+  const fields: NameValue[] = [['grpc-status', String(code)]];
   if (code !== Status.ok && text.length > 0) fields.push(['grpc-message', percentEncoded(text)]);
   return fields;
 }
@@ -76,7 +76,7 @@ function percentEncoded(text: Buffer): string {
 }
 
 /** A complete HEADERS frame. If it is longer than a frame may be, it is sent as `continued` gives it. */
-export function headersFrame(fields: readonly Field[], isEndOfStream: boolean): Buffer {
+export function headersFrame(fields: readonly NameValue[], isEndOfStream: boolean): Buffer {
   const block = headerBlock(fields);
   // The receiver would end the connection, with all other calls on it.
   if (block.length + TABLE_SIZE_BYTES > HEADER_BLOCK_BYTES_MAX) {
@@ -117,7 +117,7 @@ export function* continued(headers: Buffer): Iterable<Buffer> {
 }
 
 /** The block of these fields. It does not use or change the header table. */
-export function headerBlock(fields: readonly Field[]): Buffer {
+export function headerBlock(fields: readonly NameValue[]): Buffer {
   return Buffer.concat(fields.map(([name, value]) => encodedField(name, value)));
 }
 

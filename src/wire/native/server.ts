@@ -19,7 +19,7 @@ import { HeldBytes } from '../held-bytes.ts';
 import type { CallStatus, DuplexHandler, Message, Method } from '../port.ts';
 import type { GrpcServer, GrpcServerOptions } from '../server.ts';
 import { Connection, type ConnectionContext, type Peer } from './connection.ts';
-import type { Route } from './stream.ts';
+import type { MethodRoute } from './stream.ts';
 import type { CallStream } from './stream-host.ts';
 
 export class NativeServer implements GrpcServer {
@@ -130,8 +130,8 @@ function serveDuplex(stream: CallStream, handler: DuplexHandler): void {
   if (done instanceof Promise) done.catch((error: unknown) => stream.fail(error));
 }
 
-function routesOf({ methods, observer }: GrpcServerOptions): ReadonlyMap<string, Route> {
-  const routes = new Map<string, Route>();
+function routesOf({ methods, observer }: GrpcServerOptions): ReadonlyMap<string, MethodRoute> {
+  const routes = new Map<string, MethodRoute>();
   for (const [name, method] of methods) routes.set(name, { name, method, observer: observer(name, method.kind) });
   return routes;
 }

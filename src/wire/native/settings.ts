@@ -2,7 +2,7 @@
 
 import {
   ConnectionError,
-  ErrorCode,
+  Http2Code,
   readUint32,
   SettingId,
   WINDOW_BYTES_INITIAL,
@@ -62,20 +62,20 @@ export const INITIAL_SETTINGS: PeerSettings = {
  * nothing is pushed. Throws ConnectionError.
  */
 export function settingsAfter(payload: Buffer, before: PeerSettings): PeerSettings {
-  if (payload.length % SETTING_BYTES !== 0) throw new ConnectionError(ErrorCode.frameSizeError, 'SETTINGS cut off');
+  if (payload.length % SETTING_BYTES !== 0) throw new ConnectionError(Http2Code.frameSizeError, 'SETTINGS cut off');
   let { streamWindow, streamsMax, wantsTableSize } = before;
   for (let at = 0; at < payload.length; at += SETTING_BYTES) {
     const id = payload.readUInt16BE(at);
     const value = readUint32(payload, at + 2);
     if (id === SettingId.enablePush && value > 1)
-      throw new ConnectionError(ErrorCode.protocolError, 'ENABLE_PUSH is 0 or 1');
+      throw new ConnectionError(Http2Code.protocolError, 'ENABLE_PUSH is 0 or 1');
     if (id === SettingId.frameBytesMax && (value < 2 ** 14 || value >= 2 ** 24)) {
-      throw new ConnectionError(ErrorCode.protocolError, `MAX_FRAME_SIZE of ${value}`);
+      throw new ConnectionError(Http2Code.protocolError, `MAX_FRAME_SIZE of ${value}`);
     }
     if (id === SettingId.headerTableSize && value < TABLE_BYTES_MAX) wantsTableSize = true;
     if (id === SettingId.streamsMax) streamsMax = value;
     if (id !== SettingId.initialWindowSize) continue;
-    if (value > WINDOW_BYTES_MAX) throw new ConnectionError(ErrorCode.flowControlError, `a window of ${value}`);
+    if (value > WINDOW_BYTES_MAX) throw new ConnectionError(Http2Code.flowControlError, `a window of ${value}`);
     streamWindow = value;
   }
   return { streamWindow, streamsMax, wantsTableSize };

@@ -18,7 +18,7 @@ import { OK, STOPPED } from '../call-status.ts';
 import { MessagePump } from '../message-pump.ts';
 import type { MethodObserver } from '../observer.ts';
 import type { CallStatus, Message, Method } from '../port.ts';
-import { ErrorCode, WINDOW_BYTES_MAX } from './frame.ts';
+import { Http2Code, WINDOW_BYTES_MAX } from './frame.ts';
 import { DATA_FRAME_BYTES_MAX, STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES } from './limits.ts';
 import { inflated, isOneMessage, MessageReader, messageIn, type ReadMessage } from './message-reader.ts';
 import type { RequestHead } from './request-head.ts';
@@ -28,7 +28,7 @@ import type { CallStream, StreamHost } from './stream-host.ts';
 import type { Sender } from './transmitter.ts';
 
 /** A method, and the observer that counts its calls. */
-export interface Route {
+export interface MethodRoute {
   readonly name: string;
   readonly method: Method;
   readonly observer: MethodObserver;
@@ -51,7 +51,7 @@ export class Stream implements CallStream, Sender {
   readonly id: number;
   readonly startedAt: number;
   readonly #host: StreamHost;
-  readonly #route: Route;
+  readonly #route: MethodRoute;
   readonly metadata: ReadonlyMap<string, string>;
   readonly #isGzip: boolean;
   #deadline: Timer | undefined;
@@ -90,7 +90,7 @@ export class Stream implements CallStream, Sender {
   /** Set while a streamed message waits for space in the queue. */
   #resumeParts: (() => void) | undefined;
 
-  constructor(host: StreamHost, id: number, route: Route, head: RequestHead, sendWindow: number) {
+  constructor(host: StreamHost, id: number, route: MethodRoute, head: RequestHead, sendWindow: number) {
     this.id = id;
     this.#host = host;
     this.#route = route;
@@ -435,7 +435,7 @@ export class Stream implements CallStream, Sender {
     this.#host.sentSomething();
     transmitter.frame(this.#hasSentHeaders ? trailers(status) : trailersOnly(status), this.id);
     // Makes the client stop sending, because nobody reads it.
-    if (!this.isHalfClosed) transmitter.resetStream(this.id, ErrorCode.noError);
+    if (!this.isHalfClosed) transmitter.resetStream(this.id, Http2Code.noError);
     this.#host.closed(this);
   }
 
@@ -486,7 +486,7 @@ export class Stream implements CallStream, Sender {
     this.#drop();
     this.#cancelled(status);
     if (!isWithinMessage) return this.#sendStatus(status);
-    this.#host.transmitter.resetStream(this.id, ErrorCode.cancel);
+    this.#host.transmitter.resetStream(this.id, Http2Code.cancel);
     this.#host.closed(this);
     return undefined;
   }

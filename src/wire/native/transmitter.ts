@@ -16,11 +16,11 @@ import type { Holder } from '../held-bytes.ts';
 import type { Message } from '../port.ts';
 import {
   ConnectionError,
-  ErrorCode,
   FRAME_BYTES_MAX,
   FRAME_HEADER_BYTES,
   FrameFlag,
   FrameType,
+  Http2Code,
   WINDOW_BYTES_INITIAL,
   WINDOW_BYTES_MAX,
   writeUint32,
@@ -172,13 +172,13 @@ export class Transmitter {
     this.control(FrameType.windowUpdate, 0, streamId, payload);
   }
 
-  resetStream(streamId: number, code: ErrorCode): void {
+  resetStream(streamId: number, code: Http2Code): void {
     const payload = Buffer.allocUnsafe(4);
     writeUint32(payload, 0, code);
     this.control(FrameType.resetStream, 0, streamId, payload);
   }
 
-  goAway(lastStreamId: number, code: ErrorCode, message: string): void {
+  goAway(lastStreamId: number, code: Http2Code, message: string): void {
     const text = Buffer.from(message);
     const payload = Buffer.allocUnsafe(8 + text.length);
     writeUint32(payload, 0, lastStreamId);
@@ -194,7 +194,7 @@ export class Transmitter {
     if (this.#isWriting) {
       this.#controlBytes += bytes;
       if (this.#controlBytes > CONTROL_BYTES_MAX) {
-        return this.#onFailure(new ConnectionError(ErrorCode.enhanceYourCalm, 'too much is waiting to be read'));
+        return this.#onFailure(new ConnectionError(Http2Code.enhanceYourCalm, 'too much is waiting to be read'));
       }
     }
     this.#openStream = NO_STREAM;

@@ -3,7 +3,7 @@
 import { assert, type Bytes, keyOf, SeededPrng } from '../../../src/base/index.ts';
 import { collected, isStreamed, joined, lengthOf } from '../../../src/codec/index.ts';
 import { mvccpb, etcdserverpb as pb } from '../../../src/gen/etcd.js';
-import { memberWatchAccess, type WatchOptions, watchMethod } from '../../../src/rpc/index.ts';
+import { memberWatchAccess, type WatchServiceOptions, watchMethod } from '../../../src/rpc/index.ts';
 import { WatchableStore, type WatchLimits } from '../../../src/watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream, Message } from '../../../src/wire/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
@@ -159,7 +159,7 @@ export class Conversation {
     this.store = new WatchableStore(this.history, this.clock, { limits: options.limits });
     const { member = new FakeMember() } = options;
     if (options.token !== undefined) this.call.metadata.set('token', options.token);
-    const watchOptions: WatchOptions = {
+    const watchOptions: WatchServiceOptions = {
       watchable: this.store,
       clock: this.clock,
       prng: new SeededPrng(1),

@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Status } from '../../../src/base/index.ts';
 import { HeldBytes, NativeServer, type SendStream } from '../../../src/wire/index.ts';
-import { ErrorCode } from '../../../src/wire/native/frame.ts';
+import { Http2Code } from '../../../src/wire/native/frame.ts';
 import * as limits from '../../../src/wire/native/limits.ts';
 import {
   clientPreface,
@@ -68,7 +68,7 @@ const settings = frame(FrameType.settings, 0, 0, Buffer.alloc(0));
 const many = (times: number, one: Buffer): Buffer => Buffer.concat(Array.from({ length: times }, () => one));
 
 function reset(streamId: number): Buffer {
-  return frame(FrameType.resetStream, 0, streamId, Buffer.of(0, 0, 0, ErrorCode.cancel));
+  return frame(FrameType.resetStream, 0, streamId, Buffer.of(0, 0, 0, Http2Code.cancel));
 }
 
 /** Calls that are begun and reset at once, for ever. */
@@ -94,7 +94,7 @@ describe('floods are disconnected', () => {
     const raw = await underAttack(async (one) => {
       await one.flood(flood);
     });
-    expect(raw.goAway).toEqual({ code: ErrorCode.enhanceYourCalm, text });
+    expect(raw.goAway).toEqual({ code: Http2Code.enhanceYourCalm, text });
   });
 
   test('DATA without content', async () => {
@@ -102,7 +102,7 @@ describe('floods are disconnected', () => {
       one.call(1, OTHER);
       await one.flood(many(1000, frame(FrameType.data, 0, 1, Buffer.alloc(0))));
     });
-    expect(raw.goAway?.code).toBe(ErrorCode.enhanceYourCalm);
+    expect(raw.goAway?.code).toBe(Http2Code.enhanceYourCalm);
   });
 
   test('CONTINUATION without end, empty and full', async () => {
@@ -111,7 +111,7 @@ describe('floods are disconnected', () => {
         one.send(frame(FrameType.headers, 0, 1, requestHeaders(OTHER, 'x')));
         await one.flood(frame(FrameType.continuation, 0, 1, Buffer.alloc(size)));
       });
-      expect(raw.goAway).toEqual({ code: ErrorCode.enhanceYourCalm, text: 'a header block too large' });
+      expect(raw.goAway).toEqual({ code: Http2Code.enhanceYourCalm, text: 'a header block too large' });
     }
   });
 
@@ -159,24 +159,24 @@ test('such PINGs may exceed the usual rate', async () => {
 
 describe('rules of the protocol', () => {
   test.each([
-    ['a window of the connection beyond 2^31', windowUpdate(0, 2 ** 31 - 1), ErrorCode.flowControlError],
-    ['a window opened by nothing', windowUpdate(0, 0), ErrorCode.protocolError],
-    ['SETTINGS with a window beyond 2^31', frame(4, 0, 0, Buffer.of(0, 4, 0x80, 0, 0, 0)), ErrorCode.flowControlError],
-    ['SETTINGS truncated', frame(4, 0, 0, Buffer.alloc(5)), ErrorCode.frameSizeError],
-    ['SETTINGS of a stream', frame(4, 0, 1, Buffer.alloc(0)), ErrorCode.protocolError],
-    ['DATA of no stream', frame(0, 0, 0, Buffer.alloc(1)), ErrorCode.protocolError],
-    ['DATA of a stream that never was', frame(0, 0, 9, Buffer.alloc(1)), ErrorCode.protocolError],
-    ['HEADERS of an even stream', headersOf(2, METHOD), ErrorCode.protocolError],
+    ['a window of the connection beyond 2^31', windowUpdate(0, 2 ** 31 - 1), Http2Code.flowControlError],
+    ['a window opened by nothing', windowUpdate(0, 0), Http2Code.protocolError],
+    ['SETTINGS with a window beyond 2^31', frame(4, 0, 0, Buffer.of(0, 4, 0x80, 0, 0, 0)), Http2Code.flowControlError],
+    ['SETTINGS truncated', frame(4, 0, 0, Buffer.alloc(5)), Http2Code.frameSizeError],
+    ['SETTINGS of a stream', frame(4, 0, 1, Buffer.alloc(0)), Http2Code.protocolError],
+    ['DATA of no stream', frame(0, 0, 0, Buffer.alloc(1)), Http2Code.protocolError],
+    ['DATA of a stream that never was', frame(0, 0, 9, Buffer.alloc(1)), Http2Code.protocolError],
+    ['HEADERS of an even stream', headersOf(2, METHOD), Http2Code.protocolError],
     [
       'a header block broken off',
       Buffer.concat([frame(1, 0, 1, requestHeaders(METHOD, 'x')), ping]),
-      ErrorCode.protocolError,
+      Http2Code.protocolError,
     ],
-    ['CONTINUATION of nothing', frame(9, 4, 1, Buffer.alloc(1)), ErrorCode.protocolError],
-    ['a reset of a stream that never was', reset(9), ErrorCode.protocolError],
-    ['a push', frame(5, 4, 1, Buffer.alloc(4)), ErrorCode.protocolError],
-    ['a header block that is none', frame(1, 4, 1, Buffer.of(0xff)), ErrorCode.compressionError],
-    ['a frame too large', Buffer.of(0xff, 0, 0, 0, 0, 0, 0, 0, 1), ErrorCode.frameSizeError],
+    ['CONTINUATION of nothing', frame(9, 4, 1, Buffer.alloc(1)), Http2Code.protocolError],
+    ['a reset of a stream that never was', reset(9), Http2Code.protocolError],
+    ['a push', frame(5, 4, 1, Buffer.alloc(4)), Http2Code.protocolError],
+    ['a header block that is none', frame(1, 4, 1, Buffer.of(0xff)), Http2Code.compressionError],
+    ['a frame too large', Buffer.of(0xff, 0, 0, 0, 0, 0, 0, 0, 1), Http2Code.frameSizeError],
   ])('%s ends the connection', async (_, broken, code) => {
     const raw = await underAttack(async (one) => {
       one.send(broken);
@@ -190,17 +190,17 @@ describe('rules of the protocol', () => {
     const raw = await attacker(running, false);
     raw.send(Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), headersOf(1, METHOD));
     await raw.closed();
-    expect(raw.goAway?.code).toBe(ErrorCode.protocolError);
+    expect(raw.goAway?.code).toBe(Http2Code.protocolError);
   });
 
   test.each([
-    ['a window of the stream beyond 2^31', windowUpdate(1, 2 ** 31 - 1), ErrorCode.flowControlError],
-    ['its window opened by nothing', windowUpdate(1, 0), ErrorCode.protocolError],
-    ['trailers that do not end it', headersOf(1, OTHER), ErrorCode.protocolError],
+    ['a window of the stream beyond 2^31', windowUpdate(1, 2 ** 31 - 1), Http2Code.flowControlError],
+    ['its window opened by nothing', windowUpdate(1, 0), Http2Code.protocolError],
+    ['trailers that do not end it', headersOf(1, OTHER), Http2Code.protocolError],
     [
       'more than its window',
       many(limits.STREAM_WINDOW_BYTES / 16_384 + 1, frame(0, 0, 1, Buffer.alloc(16_384))),
-      ErrorCode.flowControlError,
+      Http2Code.flowControlError,
     ],
   ])('%s ends the stream', async (_, broken, code) => {
     const paused = duplex((stream) => stream.pause());
@@ -219,7 +219,7 @@ describe('rules of the protocol', () => {
     const raw = await attacker(running);
     for (const id of [1, 3, 5]) raw.call(id, OTHER);
     await raw.until(() => raw.resetOf(5) !== undefined);
-    expect([1, 3, 5].map((id) => raw.resetOf(id))).toEqual([undefined, undefined, ErrorCode.refusedStream]);
+    expect([1, 3, 5].map((id) => raw.resetOf(id))).toEqual([undefined, undefined, Http2Code.refusedStream]);
   });
 });
 
@@ -234,7 +234,7 @@ describe('bombs', () => {
       }
       await one.until(() => one.resetOf(39) !== undefined);
     });
-    expect(raw.resetOf(1)).toBe(ErrorCode.enhanceYourCalm);
+    expect(raw.resetOf(1)).toBe(Http2Code.enhanceYourCalm);
   });
 
   test('a message that inflates beyond the limit is rejected', async () => {

@@ -7,7 +7,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { RequestError } from '../../../src/base/index.ts';
 import { NativeServer } from '../../../src/wire/index.ts';
-import { ErrorCode } from '../../../src/wire/native/frame.ts';
+import { Http2Code } from '../../../src/wire/native/frame.ts';
 import {
   FrameFlag,
   FrameType,
@@ -26,7 +26,7 @@ afterEach(() => fixture.end());
 
 const MESSAGE = grpcMessage(bytes('x'));
 const data = (id: number, flags: number = 0): Buffer => frame(FrameType.data, flags, id, MESSAGE);
-const cancel = (id: number): Buffer => frame(FrameType.resetStream, 0, id, Buffer.of(0, 0, 0, ErrorCode.cancel));
+const cancel = (id: number): Buffer => frame(FrameType.resetStream, 0, id, Buffer.of(0, 0, 0, Http2Code.cancel));
 
 async function dial(): Promise<RawHttp2> {
   const running = await fixture.serve(
@@ -58,7 +58,7 @@ describe('after its own end', () => {
     raw.call(3, OTHER);
     raw.send(data(3, FrameFlag.endStream), late);
     await raw.until(() => raw.resetOf(3) !== undefined);
-    expect(raw.resetOf(3)).toBe(ErrorCode.streamClosed);
+    expect(raw.resetOf(3)).toBe(Http2Code.streamClosed);
     await expectResponse(raw, 5);
   });
 
@@ -68,13 +68,13 @@ describe('after its own end', () => {
     raw.call(3, OTHER);
     raw.send(cancel(3), data(1), data(3));
     await raw.until(() => raw.resetOf(3) !== undefined);
-    expect([raw.resetOf(1), raw.resetOf(3)]).toEqual([ErrorCode.streamClosed, ErrorCode.streamClosed]);
+    expect([raw.resetOf(1), raw.resetOf(3)]).toEqual([Http2Code.streamClosed, Http2Code.streamClosed]);
     await expectResponse(raw, 5);
   });
 
   test.each([
-    ['of a completed stream', 3, ErrorCode.streamClosed],
-    ['of a stream that was left out', 1, ErrorCode.protocolError],
+    ['of a completed stream', 3, Http2Code.streamClosed],
+    ['of a stream that was left out', 1, Http2Code.protocolError],
   ])('HEADERS %s end the connection', async (_, id, code) => {
     const raw = await dial();
     await expectResponse(raw, 3);
@@ -110,7 +110,7 @@ describe('content-length', () => {
     raw.send(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpc(promised)), data(1, FrameFlag.endStream));
     raw.send(frame(FrameType.headers, FrameFlag.endHeaders, 3, http(promised)), data(3), data(3, FrameFlag.endStream));
     await raw.until(() => raw.resetOf(3) !== undefined);
-    expect([raw.resetOf(1), raw.resetOf(3)]).toEqual([ErrorCode.protocolError, ErrorCode.protocolError]);
+    expect([raw.resetOf(1), raw.resetOf(3)]).toEqual([Http2Code.protocolError, Http2Code.protocolError]);
     await expectResponse(raw, 5);
   });
 
@@ -130,7 +130,7 @@ describe('content-length', () => {
     const raw = await dial();
     raw.send(frame(FrameType.headers, FrameFlag.endHeaders | FrameFlag.endStream, 1, http(-1)));
     await raw.until(() => raw.resetOf(1) !== undefined);
-    expect(raw.resetOf(1)).toBe(ErrorCode.protocolError);
+    expect(raw.resetOf(1)).toBe(Http2Code.protocolError);
   });
 });
 
@@ -139,5 +139,5 @@ test('a stream that depends on itself is ended', async () => {
   raw.call(1, OTHER);
   raw.send(frame(2, 0, 1, Buffer.of(0, 0, 0, 1, 0)));
   await raw.until(() => raw.resetOf(1) !== undefined);
-  expect(raw.resetOf(1)).toBe(ErrorCode.protocolError);
+  expect(raw.resetOf(1)).toBe(Http2Code.protocolError);
 });

@@ -5,7 +5,7 @@ import { connect } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
 import { SLICE_MS } from '../../../src/base/index.ts';
 import { NativeServer } from '../../../src/wire/index.ts';
-import { ErrorCode } from '../../../src/wire/native/frame.ts';
+import { Http2Code } from '../../../src/wire/native/frame.ts';
 import * as limits from '../../../src/wire/native/limits.ts';
 import { FrameFlag, FrameType, frame, grpcMessage, httpHeaders } from '../../bench/http2-frame.ts';
 import { headersOf, RawHttp2 } from '../../support/raw-http2.ts';
@@ -23,7 +23,7 @@ const CLIENTS = 200;
 const IDS: readonly number[] = Array.from({ length: MANY }, (_, index) => 2 * index + 1);
 const NEXT_ID: number = 2 * MANY + 1;
 
-const cancel = (id: number): Buffer => frame(FrameType.resetStream, 0, id, Buffer.of(0, 0, 0, ErrorCode.cancel));
+const cancel = (id: number): Buffer => frame(FrameType.resetStream, 0, id, Buffer.of(0, 0, 0, Http2Code.cancel));
 
 async function dial({ port }: Running): Promise<RawHttp2> {
   const raw = await RawHttp2.connect(port);
@@ -48,7 +48,7 @@ test('JSON requests, all of which are sent to HTTP/1', async () => {
     if (id % 50 === 1) await raw.until(() => raw.resetOf(id) !== undefined);
   }
   await expectResponse(raw);
-  expect(raw.resetOf(1)).toBe(ErrorCode.http11Required);
+  expect(raw.resetOf(1)).toBe(Http2Code.http11Required);
 });
 
 test('calls that end together because their client is gone, a few in each iteration', async () => {
@@ -136,7 +136,7 @@ test('calls of an unknown method, and calls beyond the limit', async () => {
     raw.send(headersOf(id, id < MANY ? '/none' : OTHER), Buffer.from(last));
   }
   await raw.until(() => raw.resetOf(NEXT_ID - 2) !== undefined);
-  expect(raw.resetOf(NEXT_ID - 2)).toBe(ErrorCode.refusedStream);
+  expect(raw.resetOf(NEXT_ID - 2)).toBe(Http2Code.refusedStream);
   raw.send(cancel(MANY + 1));
   await expectResponse(raw);
 });
@@ -158,7 +158,7 @@ test('calls that cross GOAWAY do not end the open ones', async () => {
   await raw.until(() => raw.resetOf(NEXT_ID - 2) !== undefined);
   release.resolve();
   await raw.until(() => raw.dataBytes(1) > 0);
-  expect(raw.goAway?.code).toBe(ErrorCode.noError);
+  expect(raw.goAway?.code).toBe(Http2Code.noError);
   // It owes the rest of many calls.
   raw.socket.destroy();
   await closed;

@@ -1,10 +1,10 @@
 /** The cluster as one member sees it: who belongs to it, who can be reached, and how each is doing. */
 
+import type { Caller } from '../../../auth/index.ts';
 import type { MemberReport } from '../../../codec/index.ts';
 import type { Member, MemberReports, Reported } from '../../../node/index.ts';
 import { WATCH_LATENCY_BOUNDS_MS } from '../../../watch/index.ts';
-import type { Callers } from '../../auth/callers.ts';
-import { type Fields, fieldsIn } from './json-call.ts';
+import { fieldsIn, type JsonFields } from './json-call.ts';
 
 export interface ClusterSources {
   readonly member: Member;
@@ -17,7 +17,7 @@ const hex = (id: bigint): string => id.toString(16);
 
 export async function clusterAsSeen(
   { isReadOnly, member, reports: reporting }: ClusterSources,
-  caller: ReturnType<Callers['of']>,
+  caller: Caller,
 ): Promise<unknown> {
   member.auth.checkUser(caller);
   const reported = await reporting.collect();
@@ -52,7 +52,7 @@ function reachOf(reported: Reported): { readonly isReachable: boolean; readonly 
 }
 
 /** The replicas that follow a member. What a replica says about itself is untrusted, so only valid fields are taken. */
-export function followersOf({ replicas }: MemberReport): readonly Fields[] {
+export function followersOf({ replicas }: MemberReport): readonly JsonFields[] {
   return replicas.map(({ description, revision }) => {
     const { id, name, version, release, clientUrls } = fieldsIn(description);
     const urls = Array.isArray(clientUrls) ? clientUrls.filter((url) => typeof url === 'string') : [];
@@ -71,7 +71,7 @@ export function followersOf({ replicas }: MemberReport): readonly Fields[] {
 }
 
 /** The last entry for each id. A replica that changes the member is reported by both for a moment. */
-export function distinct(servers: readonly Fields[]): readonly Fields[] {
+export function distinct(servers: readonly JsonFields[]): readonly JsonFields[] {
   return Array.from(new Map(servers.map((server) => [server['id'], server])).values());
 }
 

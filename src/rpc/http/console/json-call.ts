@@ -18,10 +18,10 @@ import { respond } from './response.ts';
 
 const REQUEST_BYTES_MAX: number = 64 * 1024;
 
-export type Fields = Readonly<Record<string, unknown>>;
+export type JsonFields = Readonly<Record<string, unknown>>;
 
 /** Resolves to any JSON value, or rejects with a RequestError. */
-export type JsonHandler = (fields: Fields, call: CallContext) => unknown;
+export type JsonHandler = (fields: JsonFields, call: CallContext) => unknown;
 
 export interface JsonCallOptions {
   readonly callers: Pick<Callers, 'identify'>;
@@ -57,7 +57,7 @@ export function jsonCall({ callers, clock, onError }: JsonCallOptions, handler: 
 
 const JSON_TYPE = { 'Content-Type': 'application/json' };
 
-async function fieldsOf(exchange: HttpExchange): Promise<Fields> {
+async function fieldsOf(exchange: HttpExchange): Promise<JsonFields> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of exchange.body) {
@@ -69,10 +69,10 @@ async function fieldsOf(exchange: HttpExchange): Promise<Fields> {
 }
 
 /** A text that is not an object has no fields. */
-export function fieldsIn(text: string): Fields {
+export function fieldsIn(text: string): JsonFields {
   try {
     const value: unknown = JSON.parse(text || '{}');
-    return typeof value === 'object' && value !== null ? (value as Fields) : {};
+    return typeof value === 'object' && value !== null ? (value as JsonFields) : {};
   } catch {
     return {};
   }

@@ -7,15 +7,15 @@
 
 import type { Clock, Key } from '../../../base/index.ts';
 import { type Children, childrenOf, type FirstKeys } from './children.ts';
-import type { Fields } from './json-call.ts';
+import type { JsonFields } from './json-call.ts';
 import { keysWith } from './search.ts';
 
 /** Entries on a page. */
 const CHILDREN_MAX = 100;
 
-export const prefixOf = (fields: Fields): Key => textOf(fields, 'prefix');
+export const prefixOf = (fields: JsonFields): Key => textOf(fields, 'prefix');
 
-export function requestedChildren(firstOf: FirstKeys, fields: Fields, clock: Clock): Promise<Children> {
+export function requestedChildren(firstOf: FirstKeys, fields: JsonFields, clock: Clock): Promise<Children> {
   const page = {
     prefix: prefixOf(fields),
     from: textOf(fields, 'from'),
@@ -26,7 +26,7 @@ export function requestedChildren(firstOf: FirstKeys, fields: Fields, clock: Clo
   return childrenOf(firstOf, { ...page, folders: fields['folders'] !== false }, clock);
 }
 
-function textOf(fields: Fields, name: string): string {
+function textOf(fields: JsonFields, name: string): string {
   const value = fields[name];
   return typeof value === 'string' ? value : '';
 }

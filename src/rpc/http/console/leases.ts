@@ -5,7 +5,7 @@ import { collected } from '../../../codec/index.ts';
 import type { LeaseAccess, Member } from '../../../node/index.ts';
 import type { CallContext, Methods } from '../../../wire/index.ts';
 import type { Callers } from '../../auth/callers.ts';
-import type { Fields } from './json-call.ts';
+import type { JsonFields } from './json-call.ts';
 
 const LEASES_MAX = 50;
 /** Keys that are named of each. */
@@ -19,7 +19,7 @@ export interface LeaseSources {
 
 export async function leasesSeenBy(
   { callers, member, methods }: LeaseSources,
-  fields: Fields,
+  fields: JsonFields,
   call: CallContext,
 ): Promise<unknown> {
   const caller = callers.of(call);
@@ -49,7 +49,7 @@ export interface LeasePage {
   readonly limit: number;
 }
 
-export function leasePageOf({ id, offset }: Fields): LeasePage {
+export function leasePageOf({ id, offset }: JsonFields): LeasePage {
   const from = Math.max(Math.trunc(Number(offset)) || 0, 0);
   // No lease has the id 0.
   const one = typeof id === 'string' && /^-?\d{1,19}$/.test(id) ? BigInt.asIntN(64, BigInt(id)) : 0n;

@@ -5,6 +5,7 @@
  *     POST /console/api/cluster   {}       =    /watchraft.Console/cluster   {}
  */
 
+import type { Caller } from '../../../auth/index.ts';
 import type { Clock } from '../../../base/index.ts';
 import type { Store } from '../../../mvcc/index.ts';
 import type { Member, MemberReports } from '../../../node/index.ts';
@@ -14,7 +15,7 @@ import type { Accounting } from '../../activity/accounting.ts';
 import type { Callers } from '../../auth/callers.ts';
 import { firstKeysIn, rangeOfPrefix } from './children.ts';
 import { clusterAsSeen } from './cluster.ts';
-import { type Fields, fieldsIn, type JsonHandler } from './json-call.ts';
+import { fieldsIn, type JsonFields, type JsonHandler } from './json-call.ts';
 import { prefixOf, requestedChildren } from './key-request.ts';
 import { leasesSeenBy } from './leases.ts';
 import { UsageWalks } from './usage.ts';
@@ -90,16 +91,14 @@ export function callsAsMethods(
   );
 }
 
-type Caller = ReturnType<Callers['of']>;
-
 /** A user who may see everything gets all watchers. Others get their own, because a range reveals keys. */
-function watchersSeenBy({ member, watchable }: MemberConsoleOptions, fields: Fields, caller: Caller): unknown {
+function watchersSeenBy({ member, watchable }: MemberConsoleOptions, fields: JsonFields, caller: Caller): unknown {
   member.auth.checkUser(caller);
   return watchersOf(watchable, fields, member.auth.allowsAll(caller.username) ? undefined : caller.username);
 }
 
 /** The watchers of all users, if no user is given; those of one key, if the fields have it. */
-export function watchersOf(watchable: WatchableStore, { key }: Fields, user: string | undefined): unknown {
+export function watchersOf(watchable: WatchableStore, { key }: JsonFields, user: string | undefined): unknown {
   const { watchers: total, slowWatchers: slow } = watchable.gauges;
   const watchers = watchable.slowest(WATCHERS_MAX, user, typeof key === 'string' ? key : undefined);
   return { seesAll: user === undefined, total, slow, delayBoundsMs: WATCH_LATENCY_BOUNDS_MS, watchers };
@@ -107,7 +106,7 @@ export function watchersOf(watchable: WatchableStore, { key }: Fields, user: str
 
 async function childrenSeenBy(
   { clock, member }: MemberConsoleOptions,
-  fields: Fields,
+  fields: JsonFields,
   caller: Caller,
 ): Promise<unknown> {
   member.auth.check(caller, 'read', rangeOfPrefix(prefixOf(fields)));

@@ -38,12 +38,12 @@ export function respond(
   exchange.end();
 }
 
-export interface Rejection {
+export interface HttpRejection {
   readonly status: number;
   /** For a person. */
   readonly reason: string;
 }
 
-export function respondRejected(exchange: HttpExchange, { status, reason }: Rejection): void {
+export function respondRejected(exchange: HttpExchange, { status, reason }: HttpRejection): void {
   respond(exchange, status, { 'Content-Type': 'text/plain; charset=utf-8' }, `${reason}\n`);
 }

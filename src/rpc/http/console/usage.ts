@@ -3,7 +3,7 @@
 import { type Clock, RequestError } from '../../../base/index.ts';
 import type { Store, UsageQuery, UsageReport } from '../../../mvcc/index.ts';
 import { Slices } from '../../../scheduler/index.ts';
-import type { Fields } from './json-call.ts';
+import type { JsonFields } from './json-call.ts';
 import { prefixOf } from './key-request.ts';
 
 export const USAGE_DEPTH_MAX = 16;
@@ -25,7 +25,7 @@ export class UsageWalks {
   }
 
   /** Rejects with RequestError tooManyRequests. */
-  async walk(fields: Fields): Promise<UsageReport> {
+  async walk(fields: JsonFields): Promise<UsageReport> {
     if (this.#count === WALKS_MAX) throw new RequestError('tooManyRequests');
     this.#count++;
     const run = (): Promise<UsageReport> => this.#run(queryOf(fields));
@@ -44,7 +44,7 @@ export class UsageWalks {
   }
 }
 
-function queryOf(fields: Fields): UsageQuery {
+function queryOf(fields: JsonFields): UsageQuery {
   const { depth, limit, since } = fields;
   return {
     prefix: prefixOf(fields),

@@ -10,10 +10,10 @@
  */
 
 import { type HttpExchange, hostNameOf, isKnownHost, isOf } from '../../../wire/index.ts';
-import type { Rejection } from './response.ts';
+import type { HttpRejection } from './response.ts';
 
 /** Why a request for a page is rejected, if it is. `hosts` are the names that this member goes by; '*' is any. */
-export function rejectionOfName(exchange: HttpExchange, hosts: ReadonlySet<string>): Rejection | undefined {
+export function rejectionOfName(exchange: HttpExchange, hosts: ReadonlySet<string>): HttpRejection | undefined {
   const host = exchange.header('host') ?? '';
   // Under TLS a browser has checked the certificate, which a rebound name does not have.
   if (exchange.isEncrypted || isKnownHost(host, hosts)) return undefined;
@@ -24,7 +24,7 @@ export function rejectionOfName(exchange: HttpExchange, hosts: ReadonlySet<strin
 }
 
 /** Why a call of the console's API is rejected, if it is. */
-export function rejectionOfCall(exchange: HttpExchange, hosts: ReadonlySet<string>): Rejection | undefined {
+export function rejectionOfCall(exchange: HttpExchange, hosts: ReadonlySet<string>): HttpRejection | undefined {
   if (exchange.method !== 'POST') return { status: 405, reason: 'The console API takes POST only.' };
   if (!isOwnPage(exchange)) return { status: 403, reason: "The console API answers the console's own pages only." };
   if (!/^application\/json\s*(?:;|$)/i.test(exchange.header('content-type') ?? '')) {

@@ -54,13 +54,13 @@ export function gatewayExchanges(options: GatewayOptions): ReadonlyMap<string, E
   for (const [path, name] of GATEWAY_PATHS) {
     const method = options.methods.get(name);
     if (method === undefined) continue;
-    const route = new Route(options, scheduler, name, method, shapes.method(name));
+    const route = new GatewayRoute(options, scheduler, name, method, shapes.method(name));
     handlers.set(path, (exchange) => void route.serve(exchange));
   }
   return handlers;
 }
 
-class Route {
+class GatewayRoute {
   readonly #options: GatewayOptions;
   /** Reading a long request takes a millisecond, and a hundred may come together. */
   readonly #scheduler: Scheduler;

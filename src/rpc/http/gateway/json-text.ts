@@ -48,10 +48,10 @@ const WORDS: ReadonlyMap<string, Json> = new Map([
 
 /** Throws a JsonError that says where the error is. */
 export function parseJson(text: string): Json {
-  return new Reader(text).read();
+  return new JsonParser(text).read();
 }
 
-class Reader {
+class JsonParser {
   readonly #text: string;
   #at: number;
   #values = 0;

@@ -31,7 +31,7 @@ export interface EnumType {
 }
 
 /** The part of a generated class that is used here. */
-interface MessageClass {
+interface GeneratedClass {
   decode(bytes: Bytes): unknown;
   toObject(message: unknown, options: object): Readonly<Record<string, unknown>>;
   fromObject(fields: object): unknown;
@@ -40,7 +40,7 @@ interface MessageClass {
 
 export interface Shape {
   readonly kind: 'message';
-  readonly messageClass: MessageClass;
+  readonly messageClass: GeneratedClass;
   /** In the order of the proto file. */
   readonly fields: readonly Field[];
   /** By the name in the proto file, and by that name in lowerCamelCase. Protobuf's JSON takes both. */
@@ -52,8 +52,8 @@ export interface MethodShape {
   readonly response: Shape;
 }
 
-interface Node {
-  readonly nested?: Readonly<Record<string, Node>>;
+interface DescriptorNode {
+  readonly nested?: Readonly<Record<string, DescriptorNode>>;
   readonly fields?: Readonly<Record<string, { readonly type: string; readonly id: number; readonly rule?: string }>>;
   readonly oneofs?: Readonly<Record<string, { readonly oneof: readonly string[] }>>;
   readonly values?: Readonly<Record<string, number>>;
@@ -74,11 +74,11 @@ const INTEGERS: ReadonlyMap<string, IntegerType> = new Map([
 ]);
 
 export class Shapes {
-  readonly #root: Node;
+  readonly #root: DescriptorNode;
   readonly #shapes = new Map<string, Shape>();
 
   constructor() {
-    this.#root = JSON.parse(readFileSync(DESCRIPTOR, 'utf8')) as Node;
+    this.#root = JSON.parse(readFileSync(DESCRIPTOR, 'utf8')) as DescriptorNode;
   }
 
   /** `name` is '/package.Service/Method'. */
@@ -106,7 +106,11 @@ export class Shapes {
     throw new Error(`there is no type ${type} in ${scope.join('.')}`);
   }
 
-  #message(path: readonly string[], described: NonNullable<Node['fields']>, choices: Node['oneofs'] = {}): Shape {
+  #message(
+    path: readonly string[],
+    described: NonNullable<DescriptorNode['fields']>,
+    choices: DescriptorNode['oneofs'] = {},
+  ): Shape {
     const name = path.join('.');
     const known = this.#shapes.get(name);
     if (known !== undefined) return known;
@@ -139,8 +143,8 @@ export class Shapes {
     return INTEGERS.get(type) ?? this.#find(type, scope);
   }
 
-  #node(path: readonly string[]): Node | undefined {
-    let node: Node | undefined = this.#root;
+  #node(path: readonly string[]): DescriptorNode | undefined {
+    let node: DescriptorNode | undefined = this.#root;
     for (const name of path) node = node?.nested?.[name];
     return node;
   }
@@ -156,8 +160,8 @@ function enumOf(name: string, values: Readonly<Record<string, number>>): EnumTyp
   };
 }
 
-function classAt(path: readonly string[]): MessageClass {
+function classAt(path: readonly string[]): GeneratedClass {
   let found: unknown = gen;
   for (const name of path) found = (found as Readonly<Record<string, unknown>>)[name];
-  return found as MessageClass;
+  return found as GeneratedClass;
 }
