@@ -1,6 +1,5 @@
 /**
- * The frame around the views, and what stands in the way of all of them: nobody has logged in, or the member does not
- * respond.
+ * The frame around the views: the navigation, the login, and a banner if the member does not respond.
  */
 
 import { useEffect, useRef } from 'preact/hooks';
@@ -42,13 +41,13 @@ export function App() {
 
 function Frame() {
   const { view } = route.value;
-  const [name, title, View] = PAGES.find(([place]) => place === view) ?? PAGES[0];
+  const [name, title, View] = PAGES.find(([page]) => page === view) ?? PAGES[0];
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   useEffect(watchCluster, []);
   useEffect(() => {
     document.title = `${title} · watchraft`;
-    // Tells screen readers that the page has changed.
+    // Notifies screen readers that the page has changed.
     if (!isFirst.current) main.current?.focus();
     isFirst.current = false;
   }, [title]);
@@ -72,7 +71,7 @@ function Side({ current }: { readonly current: string }) {
         <img src={mark} alt="" />
         watchraft
       </a>
-      <nav class="places" aria-label="Views">
+      <nav class="views" aria-label="Views">
         {PAGES.map(([name, title]) => (
           <a key={name} href={linkTo(name)} aria-current={name === current ? 'page' : undefined}>
             <Icon name={name} />
@@ -119,7 +118,7 @@ function Served({ cluster: seen }: { readonly cluster: Cluster }) {
   );
 }
 
-/** The member has gone: what is shown is old, and others may know more. */
+/** Shown while the member does not respond. It links to the consoles of the other members. */
 function Problem() {
   const { data, error } = cluster.value;
   if (error === undefined || needsLogIn.value) return null;
@@ -127,7 +126,7 @@ function Problem() {
   const reached = elsewhere.filter(({ isReachable }) => isReachable);
   const others = reached.length > 0 ? reached : elsewhere;
   return (
-    <Banner tone="bad" title={data === undefined ? error.message : `${error.message} What you see is from before.`}>
+    <Banner tone="bad" title={data === undefined ? error.message : `${error.message} This page shows old data.`}>
       {others.length > 0 && (
         <>
           Look at the cluster through another member:{' '}

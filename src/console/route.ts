@@ -1,14 +1,14 @@
-/** Where the visitor is. */
+/** The current view and its parameters, from the URL fragment. */
 
 import { type Signal, signal } from '@preact/signals';
-import { linkTo, type Route, routeOf } from './text/address.ts';
+import { linkTo, type ViewAddress, viewAddressOf } from './text/address.ts';
 
-export const route: Signal<Route> = signal(routeOf(location.hash));
+export const route: Signal<ViewAddress> = signal(viewAddressOf(location.hash));
 
 addEventListener('hashchange', () => {
-  route.value = routeOf(location.hash);
+  route.value = viewAddressOf(location.hash);
 });
 
-export function go(...place: Parameters<typeof linkTo>): void {
-  location.hash = linkTo(...place);
+export function go(...target: Parameters<typeof linkTo>): void {
+  location.hash = linkTo(...target);
 }

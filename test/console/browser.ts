@@ -26,7 +26,7 @@ export async function faultsOf(page: Page): Promise<unknown> {
 export class Chromium implements AsyncDisposable {
   readonly #browser: Browser;
   /** Errors of pages: a script that failed, or something that the page's policy forbids. */
-  readonly logThrottle: string[] = [];
+  readonly pageErrors: string[] = [];
 
   private constructor(browser: Browser) {
     this.#browser = browser;
@@ -43,14 +43,14 @@ export class Chromium implements AsyncDisposable {
     const context = await this.#browser.newContext({ viewport: { width: 1280, height: 800 }, ...options });
     context.setDefaultTimeout(WITHIN_MS);
     const page = await context.newPage();
-    page.on('pageerror', (error) => this.logThrottle.push(error.message));
+    page.on('pageerror', (error) => this.pageErrors.push(error.message));
     page.on('dialog', (dialog) => {
-      this.logThrottle.push(`a dialog: ${dialog.message()}`);
+      this.pageErrors.push(`a dialog: ${dialog.message()}`);
       void dialog.dismiss();
     });
     page.on('console', (message) => {
       const isOfNetwork = message.text().startsWith('Failed to load resource');
-      if (message.type() === 'error' && !isOfNetwork) this.logThrottle.push(message.text());
+      if (message.type() === 'error' && !isOfNetwork) this.pageErrors.push(message.text());
     });
     await page.goto(url);
     return page;

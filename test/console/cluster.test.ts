@@ -29,7 +29,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
   /** Pages must have had nothing to complain of. */
   const close = async (page: Page): Promise<void> => {
     await page.context().close();
-    expect(chromium.logThrottle).toEqual([]);
+    expect(chromium.pageErrors).toEqual([]);
   };
   const follow = async (page: Page, name: string): Promise<void> => {
     await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name }).click();
@@ -217,7 +217,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await page.getByText('Paused').waitFor();
     await members.client.put('/live/b', '1');
     await members.client.del('/live/b');
-    await page.getByRole('button', { name: 'Go on' }).click();
+    await page.getByRole('button', { name: 'Resume' }).click();
     await row('/live/b').getByText('created').waitFor();
     await row('/live/b').getByText('deleted').waitFor();
     // In the background the page watches nothing.
@@ -270,7 +270,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     await page.getByRole('link', { name: '/k' }).waitFor();
     const [request] = await Promise.all([
       page.waitForRequest('**/v3/watch'),
-      page.getByRole('button', { name: 'Go on' }).click(),
+      page.getByRole('button', { name: 'Resume' }).click(),
     ]);
     expect(request.postDataJSON()).toMatchObject({ create_request: { start_revision: '8' } });
     await close(page);
@@ -304,11 +304,11 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
     });
     await list
       .getByRole('row', { name: `n${killed + 1}` })
-      .getByText('Out of reach')
+      .getByText('Unreachable')
       .waitFor();
     expect(looks).toBeLessThanOrEqual(2);
     // The others elect a new one, and the page keeps working.
-    await page.getByText(new RegExp(`n${killed + 1} out of reach, n\\d leads`)).waitFor();
+    await page.getByText(new RegExp(`n${killed + 1} unreachable, n\\d leads`)).waitFor();
 
     // A member without a majority shows everything but the remaining time of leases.
     const { id } = await members.client.leaseGrant(600);

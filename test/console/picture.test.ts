@@ -17,22 +17,22 @@ import { Members } from './members.ts';
 const PICTURE = process.env['WATCHRAFT_CONSOLE_PICTURE'] ?? '';
 /** Just less than the minute that the charts of the picture show. */
 const WORK_MS = PICTURE === '' ? 3000 : 58_000;
-const TURN_MS = 50;
+const ROUND_MS = 50;
 
 const SERVICES = ['auth', 'billing', 'cart', 'catalogue', 'checkout', 'mail', 'orders', 'payments', 'search', 'stock'];
 
 /** A day in a minute: more and more to do, a break, and an evening. */
-function putsIn(turn: number): number {
-  const hour = (24 * turn * TURN_MS) / WORK_MS;
+function putsIn(round: number): number {
+  const hour = (24 * round * ROUND_MS) / WORK_MS;
   const bell = (middle: number, width: number): number => Math.exp(-(((hour - middle) / width) ** 2));
-  return Math.round(3 + 22 * bell(10, 3.5) + 16 * bell(17, 3) + 2 * Math.sin(turn / 3));
+  return Math.round(3 + 22 * bell(10, 3.5) + 16 * bell(17, 3) + 2 * Math.sin(round / 3));
 }
 
 async function work(client: Client, begun: number): Promise<void> {
-  for (let turn = 0; Date.now() < begun + WORK_MS; turn++) {
-    const next = new Promise((resolve) => setTimeout(resolve, TURN_MS));
-    const names = Array.from({ length: putsIn(turn) }, (_, n) => `/services/${SERVICES[n % 10]}/${turn % 40}-${n}`);
-    const value = JSON.stringify({ turn, state: 'ready', address: `10.0.${turn % 250}.7:8080` });
+  for (let round = 0; Date.now() < begun + WORK_MS; round++) {
+    const next = new Promise((resolve) => setTimeout(resolve, ROUND_MS));
+    const names = Array.from({ length: putsIn(round) }, (_, n) => `/services/${SERVICES[n % 10]}/${round % 40}-${n}`);
+    const value = JSON.stringify({ round, state: 'ready', address: `10.0.${round % 250}.7:8080` });
     await Promise.all([
       next,
       ...names.map((name) => client.put(name, value)),
@@ -70,7 +70,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
       await page.getByText('All 3 members are up').waitFor();
       await page.getByRole('table', { name: 'Members' }).getByText('edge-1').waitFor();
       await slow.getByRole('row', { name: '/reports/' }).getByText('Waits for its client').waitFor();
-      const charts = ['Puts', 'Reads', 'Events to watchers', 'Delay to watchers'].map((name) =>
+      const charts = ['Puts', 'Reads', 'Events to watchers', 'Watch latency'].map((name) =>
         // Its number is above zero.
         page.getByRole('img', { name: new RegExp(`^${name}: [0.,]*[1-9]`) }),
       );
@@ -82,7 +82,7 @@ describe.skipIf(!hasTools('chromium'))('the console', () => {
       if (PICTURE !== '') await page.screenshot({ path: PICTURE });
       for (const watch of [...watches, stuck]) watch.cancel();
       await Promise.all(reading);
-      expect(chromium.logThrottle).toEqual([]);
+      expect(chromium.pageErrors).toEqual([]);
     },
     WORK_MS + 120_000,
   );

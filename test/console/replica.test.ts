@@ -70,9 +70,9 @@ describe.skipIf(!hasTools('chromium'))('the console of a replica', () => {
         await other.context().close();
       } else {
         await member.server.kill('SIGKILL');
-        await page.getByText('The cluster is out of reach').waitFor();
+        await page.getByText('The cluster is unreachable').waitFor();
       }
-      expect(chromium.logThrottle).toEqual([]);
+      expect(chromium.pageErrors).toEqual([]);
       await page.context().close();
     },
   );
@@ -113,7 +113,7 @@ describe.skipIf(!hasTools('chromium'))('the console of a replica', () => {
     await page.getByText('0 watchers on this member, none behind').waitFor();
     await page.getByRole('link', { name: 'Users' }).click();
     await page.getByRole('table', { name: 'Users' }).getByText('reader', { exact: true }).waitFor();
-    expect(chromium.logThrottle).toEqual([]);
+    expect(chromium.pageErrors).toEqual([]);
     await page.context().close();
   });
 });

@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { quantile, sampleOf } from '../../src/console/api/rates.ts';
 import type { Cluster, Report } from '../../src/console/api/types.ts';
-import { linkTo, routeOf } from '../../src/console/text/address.ts';
+import { linkTo, viewAddressOf } from '../../src/console/text/address.ts';
 import {
   asPlainText,
   beginningOf,
@@ -54,7 +54,7 @@ test('an edited text keeps its line ends; a text with mixed ones cannot be edite
 });
 
 test('an address can name any key, and can be typed', () => {
-  const keyOf = (link: string): Key | undefined => routeOf(link).query.get('key');
+  const keyOf = (link: string): Key | undefined => viewAddressOf(link).query.get('key');
   fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       const key = Buffer.from(bytes).toString('latin1');
@@ -66,7 +66,7 @@ test('an address can name any key, and can be typed', () => {
   for (const link of ['#/keys?key=/a=1/café?', '#/keys?key=%2Fa%3D1%2Fcaf%C3%A9%3F']) {
     expect(keyOf(link), link).toBe(typed('/a=1/café?'));
   }
-  expect([routeOf('').view, routeOf('#/live').query.has('key')]).toEqual(['cluster', false]);
+  expect([viewAddressOf('').view, viewAddressOf('#/live').query.has('key')]).toEqual(['cluster', false]);
 });
 
 test('a hex dump has offset, bytes and letters', () => {
@@ -203,7 +203,7 @@ test('rates are differences on each member’s own clock: puts once, reads and e
   const later = { ...REPORT, atMs: 1500, puts: 150, ranges: 20, events: 4, delays: [2, 2, 0] };
   const restarted = { ...REPORT, atMs: 10, puts: 3 };
   const sample = sampleOf(clusterOf(REPORT, REPORT, REPORT, REPORT), clusterOf(later, later, restarted, undefined), 5);
-  expect(sample).toEqual({ time: 5, puts: 100, reads: 40, events: 16, delayMedianMs: 1, delayHighMs: 1.98 });
+  expect(sample).toEqual({ time: 5, puts: 100, reads: 40, events: 16, latencyMedianMs: 1, latencyP99Ms: 1.98 });
   expect(sampleOf(clusterOf(REPORT), clusterOf(undefined), 6).puts).toBeNull();
 });
 

@@ -34,6 +34,6 @@ test.skipIf(!hasTools('chromium'))(
     await usage.getByText('3 keys with 2.9 MB').waitFor();
     await usage.getByRole('link', { name: 'Keys', exact: true }).click();
     await usage.getByRole('treeitem', { name: 'large/' }).getByText('3 · 2.9 MB').waitFor();
-    expect(chromium.logThrottle).toEqual([]);
+    expect(chromium.pageErrors).toEqual([]);
   },
 );

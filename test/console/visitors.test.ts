@@ -77,7 +77,7 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     await page.getByRole('tabpanel', { name: 'Value' }).getByText('open to all').waitFor();
     await page.getByRole('button', { name: 'Log out' }).click();
     await page.getByRole('heading', { name: 'Log in' }).waitFor();
-    expect(chromium.logThrottle).toEqual([]);
+    expect(chromium.pageErrors).toEqual([]);
     await page.context().close();
   });
 
@@ -103,7 +103,7 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
       expect(await copied('Copy command for etcdctl'), host).toBe(`etcdctl --endpoints=${origin} get '/it'\\''s'`);
       await page.context().close();
     }
-    expect(chromium.logThrottle).toEqual([]);
+    expect(chromium.pageErrors).toEqual([]);
   });
 
   test('a double click for earlier revisions lists each once', async () => {
@@ -132,12 +132,12 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     const status = (path: string): Promise<unknown> =>
       page.evaluate(
         `fetch('${path}', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' })` +
-          '.then((answer) => answer.status)',
+          '.then((response) => response.status)',
       );
     expect([await status('api/cluster'), await status('api/v3/kv/txn'), await status('/v3/kv/txn')]).toEqual([
       200, 404, 404,
     ]);
-    expect(chromium.logThrottle).toEqual([]);
+    expect(chromium.pageErrors).toEqual([]);
     await page.context().close();
   });
 
@@ -151,12 +151,12 @@ describe.skipIf(!hasTools('chromium'))('visitors of the console', () => {
     const fetchFrom = (page: Page, url: string, mode: 'cors' | 'no-cors' = 'cors'): Promise<unknown> =>
       page.evaluate(
         `fetch('${url}', { method: 'POST', mode: '${mode}', headers: { 'content-type': 'text/plain' }, ` +
-          `body: '${JSON.stringify(put)}' }).then((answer) => answer.status, () => 'unanswered')`,
+          `body: '${JSON.stringify(put)}' }).then((response) => response.status, () => 'no response')`,
       );
 
     const other = await chromium.open(`http://localhost:${members.port(0)}/metrics`);
     for (const path of ['/v3/kv/range', '/v3/kv/put', '/console/api/v3/kv/range']) {
-      expect(await fetchFrom(other, member + path), path).toBe('unanswered');
+      expect(await fetchFrom(other, member + path), path).toBe('no response');
       await fetchFrom(other, member + path, 'no-cors');
     }
     await other.setContent(

@@ -1,5 +1,5 @@
 /**
- * Calls the member that serves the page. The token of a signed-in visitor is kept in memory only: a reload forgets it,
+ * Calls the member that serves the page. The token of a logged-in visitor is kept in memory only: a reload forgets it,
  * and no other page can read it.
  */
 
@@ -13,12 +13,12 @@ export const needsLogIn: Signal<boolean> = signal(false);
 
 let token = '';
 
-/** gRPC's codes, as far as the page tells them apart. */
+/** The gRPC status codes that the page handles. */
 export const PERMISSION_DENIED = 7;
 const UNAUTHENTICATED = 16;
 
-export class CallError extends Error {
-  override readonly name = 'CallError';
+export class ApiError extends Error {
+  override readonly name = 'ApiError';
   /** 0: the member has not responded. */
   readonly code: number;
 
@@ -28,7 +28,7 @@ export class CallError extends Error {
   }
 }
 
-const NO_RESPONSE = 'This member does not answer.';
+const NO_RESPONSE = 'This member does not respond.';
 
 export async function call<T>(path: string, fields: object = {}, signal?: AbortSignal): Promise<T> {
   const response = await send(path, fields, signal);
@@ -37,8 +37,8 @@ export async function call<T>(path: string, fields: object = {}, signal?: AbortS
   throw errorOf(response, text);
 }
 
-/** The responses of a conversation, one by one, as they come. Ends when the member ends it or `signal` is aborted. */
-export async function* converse<T>(path: string, fields: object, signal: AbortSignal): AsyncGenerator<T, void> {
+/** Yields the responses of a streaming call. Ends when the member ends it or `signal` is aborted. */
+export async function* callStream<T>(path: string, fields: object, signal: AbortSignal): AsyncGenerator<T, void> {
   const response = await send(path, fields, signal);
   if (!response.ok || response.body === null) throw errorOf(response, await response.text());
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
@@ -50,7 +50,7 @@ export async function* converse<T>(path: string, fields: object, signal: AbortSi
     rest = lines.pop() ?? '';
     for (const line of lines) {
       const { result, error } = JSON.parse(line) as { result?: T; error?: { code: number; message: string } };
-      if (error !== undefined) throw new CallError(error.code, error.message);
+      if (error !== undefined) throw new ApiError(error.code, error.message);
       if (result !== undefined) yield result;
     }
   }
@@ -70,15 +70,15 @@ async function send(path: string, fields: object, signal?: AbortSignal): Promise
     });
   } catch (error) {
     if (error instanceof DOMException && error.name === 'AbortError') throw error;
-    throw new CallError(0, NO_RESPONSE);
+    throw new ApiError(0, NO_RESPONSE);
   }
 }
 
-function errorOf(response: Response, text: string): CallError {
-  let error = new CallError(response.status, text.trim() || response.statusText);
+function errorOf(response: Response, text: string): ApiError {
+  let error = new ApiError(response.status, text.trim() || response.statusText);
   if (response.headers.get('content-type')?.startsWith('application/json') === true) {
     const { code, message } = JSON.parse(text) as { code: number; message: string };
-    error = new CallError(code, message.replace(/^etcdserver: /, ''));
+    error = new ApiError(code, message.replace(/^etcdserver: /, ''));
   }
   if (error.code === UNAUTHENTICATED || wantsNewToken(error.message)) needsLogIn.value = true;
   return error;
@@ -91,7 +91,7 @@ export function wantsNewToken(reason: string): boolean {
   return reason.endsWith('user name is empty') || reason.endsWith('invalid auth token');
 }
 
-/** Throws CallError if name or password are wrong. */
+/** Throws ApiError if name or password are wrong. */
 export async function logIn(name: string, password: string): Promise<void> {
   const response = await call<{ token: string }>('v3/auth/authenticate', { name, password });
   token = response.token;
@@ -108,6 +108,6 @@ export function logOut(): void {
 /** The text of an error for visitors. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (error instanceof CallError && error.code === PERMISSION_DENIED) return 'Your user may not do this.';
+  if (error instanceof ApiError && error.code === PERMISSION_DENIED) return 'Your user may not do this.';
   return error.message.charAt(0).toUpperCase() + error.message.slice(1);
 }

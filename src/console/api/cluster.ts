@@ -1,4 +1,4 @@
-/** The cluster as it was a moment ago, for every view; and what the charts show of the last minutes. */
+/** The latest state of the cluster, for all views, and the samples for the charts. */
 
 import { type Signal, signal } from '@preact/signals';
 import { call } from './call.ts';
@@ -16,7 +16,7 @@ export const samples: Signal<readonly Sample[]> = signal([]);
 
 export function watchCluster(): () => void {
   let previous: Cluster | undefined;
-  const ask = async (signal: AbortSignal): Promise<Cluster> => {
+  const load = async (signal: AbortSignal): Promise<Cluster> => {
     const now = await call<Cluster>('cluster', {}, signal);
     if (previous !== undefined) {
       samples.value = [...samples.value, sampleOf(previous, now, Date.now() / 1000)].slice(-SAMPLES_MAX);
@@ -24,7 +24,7 @@ export function watchCluster(): () => void {
     previous = now;
     return now;
   };
-  return poll(PERIOD_MS, ask, cluster);
+  return poll(PERIOD_MS, load, cluster);
 }
 
 /** The member that serves the page. */
@@ -32,7 +32,7 @@ export function servingMember({ members, servedBy }: Cluster): Member | undefine
   return members.find(({ id }) => id === servedBy);
 }
 
-/** As far as the member that serves the page has applied. */
+/** Whether the store of the serving member has no keys. */
 export const isEmpty = (seen: Cluster): boolean => servingMember(seen)?.report?.keys === 0;
 
 /** A member that has not started has no name yet, and a replica need not have one: then its address stands for it. */

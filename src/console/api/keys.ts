@@ -1,13 +1,13 @@
 /**
- * Single keys by etcd's API: read as of any revision that is kept, and changed only if nobody else has in the meantime.
+ * Reads single keys at any revision, and changes them by compare-and-swap.
  */
 
 import { type Signal, signal } from '@preact/signals';
 import { type Key, prefixEnd } from '../text/bytes.ts';
-import { CallError, call } from './call.ts';
-import type { Children, Header, JsonKeyValue, Leaf } from './types.ts';
+import { ApiError, call } from './call.ts';
+import type { Children, ResponseHeader, JsonKeyValue, Leaf } from './types.ts';
 
-export interface KeyValue {
+export interface KeyVersion {
   readonly key: Key;
   readonly value: Key;
   readonly createRevision: number;
@@ -17,7 +17,7 @@ export interface KeyValue {
   readonly lease: string;
 }
 
-export function keyValueOf(kv: JsonKeyValue): KeyValue {
+export function keyVersionOf(kv: JsonKeyValue): KeyVersion {
   return {
     key: atob(kv.key),
     value: atob(kv.value ?? ''),
@@ -29,16 +29,16 @@ export function keyValueOf(kv: JsonKeyValue): KeyValue {
 }
 
 interface RangeResponse {
-  readonly header?: Header;
+  readonly header?: ResponseHeader;
   readonly kvs?: readonly JsonKeyValue[];
 }
 
-/** Undefined: it is not there, or was not at that revision. Rejects if that is compacted. */
-export async function read(key: Key, revision = 0, ending?: AbortSignal): Promise<KeyValue | undefined> {
+/** Undefined if the key does not exist at that revision. Rejects if the revision is compacted. */
+export async function read(key: Key, revision = 0, ending?: AbortSignal): Promise<KeyVersion | undefined> {
   // From this member's own store, so that it works while others are down.
   const fields = { key: btoa(key), serializable: true, revision: String(revision) };
   const { kvs = [] } = await call<RangeResponse>('v3/kv/range', fields, ending);
-  return kvs[0] === undefined ? undefined : keyValueOf(kvs[0]);
+  return kvs[0] === undefined ? undefined : keyVersionOf(kvs[0]);
 }
 
 /** A page of one level of the tree, from `from` on. */
@@ -49,8 +49,7 @@ export const childrenOf = (prefix: Key, from: Key, ending?: AbortSignal): Promis
 export const FOUND_MAX: number = 50;
 
 /**
- * Keys with `text` anywhere in their names, but for those that begin with it. The member responds to a search that
- * takes long in parts.
+ * Finds the keys that contain `text` but do not begin with it. The member splits a long search into pages.
  */
 export async function search(prefix: Key, text: Key, ending: AbortSignal): Promise<readonly Leaf[]> {
   const found: Leaf[] = [];
@@ -65,23 +64,23 @@ export async function search(prefix: Key, text: Key, ending: AbortSignal): Promi
 
 const OUT_OF_RANGE = 11;
 
-/** The key-value as it was before its last put. It may have been created by that, or what was before is compacted. */
-export async function earlier({ key, modRevision, version }: KeyValue): Promise<KeyValue | 'created' | 'compacted'> {
+/** The previous version of a key-value, or the reason why there is none. */
+export async function earlier({ key, modRevision, version }: KeyVersion): Promise<KeyVersion | 'created' | 'compacted'> {
   if (version <= 1) return 'created';
   try {
     return (await read(key, modRevision - 1)) ?? 'created';
   } catch (error) {
-    if (error instanceof CallError && error.code === OUT_OF_RANGE) return 'compacted';
+    if (error instanceof ApiError && error.code === OUT_OF_RANGE) return 'compacted';
     throw error;
   }
 }
 
 interface TxnResponse {
-  readonly header?: Header;
+  readonly header?: ResponseHeader;
   readonly succeeded?: boolean;
 }
 
-/** How many changes this page has made. Views that depend on it look again at once. */
+/** How many changes this page has made. Views that depend on it reload at once. */
 export const writes: Signal<number> = signal(0);
 
 /** Changes a key only if it is still at the revision that the visitor has seen; 0 for a key that did not exist. */
@@ -94,13 +93,13 @@ async function change(key: Key, seenRevision: number, operation: object): Promis
 }
 
 /** False: somebody has changed the key, and nothing was written. Its lease stays. */
-export function put(key: Key, value: Key, seen: KeyValue | undefined): Promise<boolean> {
+export function put(key: Key, value: Key, seen: KeyVersion | undefined): Promise<boolean> {
   const lease = seen === undefined || seen.lease === '' ? {} : { lease: seen.lease };
   return change(key, seen?.modRevision ?? 0, { request_put: { key: btoa(key), value: btoa(value), ...lease } });
 }
 
 /** False: somebody has changed the key, and it is still there. */
-export function remove(seen: KeyValue): Promise<boolean> {
+export function remove(seen: KeyVersion): Promise<boolean> {
   return change(seen.key, seen.modRevision, { request_delete_range: { key: btoa(seen.key) } });
 }
 

@@ -2,41 +2,41 @@
  * Rates, computed from counters that only grow: the difference of two responses, over the time between them on the
  * member's own clock.
  *
- *     n1   puts 1200 at 5.0 s  ->  1350 at 6.0 s       150 a second
+ *     n1   puts 1200 at 5.0 s  ->  1350 at 6.0 s       150 per second
  *     n2   puts 9000 at 8.0 s  ->    10 at 0.5 s       it was restarted: no rate this time
  */
 
 import type { Cluster, Report } from './types.ts';
 
-/** One look at the cluster. A null is a gap in the chart. */
+/** One point of the charts. A null is a gap in the chart. */
 export interface Sample {
   /** Seconds since 1970. */
   readonly time: number;
   readonly puts: number | null;
   readonly reads: number | null;
   readonly events: number | null;
-  /** From apply to socket: half of the responses took less than the first, all but a hundredth less than the second. */
-  readonly delayMedianMs: number | null;
-  readonly delayHighMs: number | null;
+  /** The watch latency, from apply to socket. */
+  readonly latencyMedianMs: number | null;
+  readonly latencyP99Ms: number | null;
 }
 
 export function sampleOf(previous: Cluster, now: Cluster, time: number): Sample {
-  const kvs = now.members.flatMap(({ id, report }) => {
+  const fresh = now.members.flatMap(({ id, report }) => {
     const before = previous.members.find((member) => member.id === id)?.report;
     const isFresh = report !== undefined && before !== undefined && report.atMs > before.atMs;
     return isFresh && report.puts >= before.puts && report.ranges >= before.ranges ? [{ before, report }] : [];
   });
   const rates = (name: 'puts' | 'ranges' | 'events'): readonly number[] =>
-    kvs.map(({ before, report }) => ((report[name] - before[name]) * 1000) / (report.atMs - before.atMs));
-  const delays = kvs.map(({ before, report }) => differences(before, report)).reduce(sums, []);
+    fresh.map(({ before, report }) => ((report[name] - before[name]) * 1000) / (report.atMs - before.atMs));
+  const delays = fresh.map(({ before, report }) => differences(before, report)).reduce(sums, []);
   return {
     time,
     // Every member applies every put, and serves its own reads.
-    puts: kvs.length === 0 ? null : Math.max(...rates('puts')),
-    reads: kvs.length === 0 ? null : rates('ranges').reduce((sum, rate) => sum + rate, 0),
-    events: kvs.length === 0 ? null : rates('events').reduce((sum, rate) => sum + rate, 0),
-    delayMedianMs: quantile(delays, now.delayBoundsMs, 0.5),
-    delayHighMs: quantile(delays, now.delayBoundsMs, 0.99),
+    puts: fresh.length === 0 ? null : Math.max(...rates('puts')),
+    reads: fresh.length === 0 ? null : rates('ranges').reduce((sum, rate) => sum + rate, 0),
+    events: fresh.length === 0 ? null : rates('events').reduce((sum, rate) => sum + rate, 0),
+    latencyMedianMs: quantile(delays, now.delayBoundsMs, 0.5),
+    latencyP99Ms: quantile(delays, now.delayBoundsMs, 0.99),
   };
 }
 
@@ -46,7 +46,7 @@ const differences = (before: Report, report: Report): readonly number[] =>
 const sums = (a: readonly number[], b: readonly number[]): readonly number[] =>
   b.map((value, bin) => value + (a[bin] ?? 0));
 
-/** Within its bin, a response may lie anywhere: evenly spread is the best guess. Null if there are none. */
+/** Interpolates linearly within a bucket of the histogram. Null if it is empty. */
 export function quantile(counts: readonly number[], bounds: readonly number[], share: number): number | null {
   const total = counts.reduce((sum, value) => sum + value, 0);
   if (total === 0) return null;

@@ -33,7 +33,7 @@ export interface Report {
   readonly delays: readonly number[];
 }
 
-/** A server of the cluster: one that votes, one that learns, or a replica that only serves. */
+/** A voter, a learner or a replica. */
 export interface Member {
   readonly id: string;
   readonly name: string;
@@ -100,7 +100,7 @@ export interface Children {
   readonly next: Key;
 }
 
-/** mvccpb.KeyValue as JSON: bytes in base64. Zeros and empty fields are left out. */
+/** mvccpb.KeyVersion as JSON: bytes in base64. Zeros and empty fields are left out. */
 export interface JsonKeyValue {
   readonly key: string;
   readonly value?: string;
@@ -110,14 +110,14 @@ export interface JsonKeyValue {
   readonly lease?: string;
 }
 
-export interface Header {
+export interface ResponseHeader {
   readonly revision?: string;
 }
 
 export interface Lease {
   /** Decimal. */
   readonly id: string;
-  /** Seconds. Missing while nobody leads. */
+  /** Seconds. Missing while there is no leader. */
   readonly ttl?: number;
   readonly grantedTtl?: number;
   /** Some of them, as far as the visitor may read them. */

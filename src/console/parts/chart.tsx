@@ -1,6 +1,5 @@
 /**
- * The last minutes of one number or two, with what it is now in large letters. Pointing at the line says what it was
- * then.
+ * A time series of one or two lines. The heading shows the current value, or the one under the pointer.
  */
 
 import { useSignal } from '@preact/signals';
@@ -9,7 +8,7 @@ import UPlot from 'uplot';
 import { SAMPLES_MAX } from '../api/cluster.ts';
 import { duration } from '../text/numbers.ts';
 
-export interface Line {
+export interface ChartLine {
   /** Undefined for the one line of its chart. */
   readonly name?: string;
   /** Null: there was nothing to measure. */
@@ -19,21 +18,21 @@ export interface Line {
 interface ChartProps {
   readonly title: string;
   readonly times: readonly number[];
-  readonly lines: readonly Line[];
+  readonly lines: readonly ChartLine[];
   readonly format: (value: number) => string;
   readonly unit?: string;
-  /** The scale goes at least so far up, so that a flat line does not look like a mountain. */
+  /** The lowest maximum of the y axis, so that noise does not fill the chart. */
   readonly highMin: number;
 }
 
 const HEIGHT = 84;
 
 export function Chart({ title, times, lines, format, unit = '', highMin }: ChartProps) {
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(undefined);
   const pointed = useSignal<number | undefined>(undefined);
   useEffect(() => {
-    const element = place.current;
+    const element = container.current;
     if (element === null) return undefined;
     const made = new UPlot(optionsOf(element, lines.length, format, highMin), [[]], element);
     made.hooks.setCursor = [({ cursor }) => (pointed.value = cursor.idx ?? undefined)];
@@ -68,7 +67,7 @@ export function Chart({ title, times, lines, format, unit = '', highMin }: Chart
           ))}
         </span>
       </div>
-      <div class="plot" ref={place} />
+      <div class="plot" ref={container} />
       <div class="times">
         <span>{duration(spanOf(times) * 1000)} ago</span>
         <span>{at === undefined ? 'now' : new Date((times[at] ?? 0) * 1000).toLocaleTimeString()}</span>
@@ -99,7 +98,7 @@ function lonePoints(plot: UPlot, line: number): number[] {
 }
 
 function optionsOf(element: Element, lines: number, format: (value: number) => string, highMin: number): UPlot.Options {
-  // As the style has it for this theme: a canvas knows no variables.
+  // A canvas cannot use CSS variables, so they are resolved here.
   const colour = (name: string): string => getComputedStyle(element).getPropertyValue(name);
   const drawn = (line: number): UPlot.Series => ({
     stroke: () => colour(`--drawn-${line}`),

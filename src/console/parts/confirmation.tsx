@@ -1,4 +1,4 @@
-/** A dialog that is open for as long as it is there. Escape closes it, and where one was before has the focus again. */
+/** A modal dialog that is open while it is mounted. Closing it restores the previous focus. */
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
@@ -35,14 +35,14 @@ export function Confirmation({
     };
   }, []);
   return (
-    <dialog ref={dialog} aria-labelledby="question" onClose={close}>
+    <dialog ref={dialog} aria-labelledby="dialog-title" onClose={close}>
       <form
         onSubmit={(event) => {
           event.preventDefault();
           submit();
         }}
       >
-        <h2 id="question">{title}</h2>
+        <h2 id="dialog-title">{title}</h2>
         {children}
         {problem !== '' && (
           <p class="state bad" role="alert">

@@ -1,4 +1,4 @@
-/** Puts a text into the clipboard, and commands that can be taken from the page this way. */
+/** A copy button, and etcdctl commands that have one. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -7,7 +7,7 @@ import type { Key } from '../text/bytes.ts';
 import { etcdctl } from '../text/shell.ts';
 import { Icon } from './icon.tsx';
 
-const SAID_MS = 1500;
+const CONFIRMATION_MS = 1500;
 
 interface CopyProps {
   readonly text: string;
@@ -20,7 +20,7 @@ export function Copy({ text, name, children }: CopyProps) {
   const isCopied = useSignal(false);
   useEffect(() => {
     if (!isCopied.value) return undefined;
-    const timer = setTimeout(() => (isCopied.value = false), SAID_MS);
+    const timer = setTimeout(() => (isCopied.value = false), CONFIRMATION_MS);
     return () => clearTimeout(timer);
   }, [isCopied.value]);
   const copy = async (): Promise<void> => {
@@ -39,7 +39,7 @@ export function Copy({ text, name, children }: CopyProps) {
   );
 }
 
-/** Browsers have a clipboard for pages under TLS and of this machine. On others the page copies what is selected. */
+/** The clipboard API needs HTTPS or localhost. Elsewhere the text is selected in a temporary field and copied. */
 async function copied(text: string): Promise<boolean> {
   if (isSecureContext) {
     return await navigator.clipboard.writeText(text).then(
@@ -69,7 +69,7 @@ interface CommandProps {
   readonly names?: readonly Key[];
 }
 
-/** A command that can be read and taken. */
+/** A command with a copy button. */
 export function Command({ words, names = [] }: CommandProps) {
   const text = commandFor(words, ...names);
   if (text === undefined) return null;

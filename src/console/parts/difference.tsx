@@ -1,4 +1,4 @@
-/** Two values line by line: what is gone, what is new, and a little of what is around that. */
+/** A line diff of two values, with context. */
 
 import { diffLines } from 'diff';
 import type { Key } from '../text/bytes.ts';
@@ -10,7 +10,7 @@ const AROUND = 3;
 /** Very different long texts are not worth the time. */
 const COMPARING_MS_MAX = 200;
 
-interface Line {
+interface DiffLine {
   readonly mark: '+' | '-' | ' ' | '…';
   readonly text: string;
 }
@@ -27,7 +27,7 @@ export function Difference({ from, to }: DifferenceProps) {
   const lines = parts.flatMap(({ added, removed, value }, at) => {
     const texts = value.replace(/\n$/, '').split('\n');
     const mark = added ? '+' : removed ? '-' : ' ';
-    const all = texts.map((text): Line => ({ mark, text }));
+    const all = texts.map((text): DiffLine => ({ mark, text }));
     return mark === ' ' ? folded(all, at === 0, at === parts.length - 1) : all;
   });
   return (
@@ -43,11 +43,11 @@ export function Difference({ from, to }: DifferenceProps) {
 
 const ended = (text: string): string => (text.endsWith('\n') ? text : `${text}\n`);
 
-function folded(lines: readonly Line[], isFirst: boolean, isLast: boolean): readonly Line[] {
+function folded(lines: readonly DiffLine[], isFirst: boolean, isLast: boolean): readonly DiffLine[] {
   const before = isFirst ? 0 : AROUND;
   const after = isLast ? 0 : AROUND;
   const left = lines.length - before - after;
   if (left <= 1) return lines;
-  const note: Line = { mark: '…', text: `${plural(left, 'line')} the same` };
+  const note: DiffLine = { mark: '…', text: `${plural(left, 'line')} the same` };
   return [...lines.slice(0, before), note, ...lines.slice(lines.length - after)];
 }

@@ -1,4 +1,4 @@
-/** Drawings of one line each, on a grid of 20. They say nothing that is not written beside them. */
+/** Icons of one path each, on a 20 by 20 grid. They are decorative, so screen readers skip them. */
 
 const PATHS = {
   cluster: 'M10 3.500 16 7v6l-6 3.500L4 13V7zM10 10l6-3M10 10v6.500M10 10 4 7',

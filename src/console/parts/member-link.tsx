@@ -1,4 +1,4 @@
-/** The way to another member's own console, if it says where it is. */
+/** A link to another member's console, if it advertises a client URL. */
 
 import { nameOf } from '../api/cluster.ts';
 import type { Member } from '../api/types.ts';

@@ -42,7 +42,7 @@ export function Failure({ error }: { readonly error: unknown }) {
   return <Banner tone="bad" title={reasonOf(error)} />;
 }
 
-/** Grey bars where rows will be: so few that nothing jumps when they come. */
+/** Placeholder rows. There are few, so that the layout does not jump when the data arrives. */
 export function Loading({ rows = 4 }: { readonly rows?: number }) {
   return (
     <div class="loading" role="status" aria-label="Loading">

@@ -52,7 +52,7 @@ export function Table<T>({ label, columns, rows, keyOf, toneOf }: TableProps<T>)
   );
 }
 
-/** A word with a colour, which says the same. */
+/** A status label. Its colour only repeats what the text says. */
 export function State({ tone, children }: { readonly tone: string; readonly children: ComponentChildren }) {
   return <span class={`state ${tone}`}>{children}</span>;
 }

@@ -1,4 +1,4 @@
-/** Light or dark: as the system has it until somebody chooses, and then as he chose, in this browser. */
+/** The light or dark theme. It follows the system until the visitor chooses one, which the browser stores. */
 
 import { signal } from '@preact/signals';
 import { Icon } from './icon.tsx';

@@ -1,4 +1,4 @@
-/** A value in the forms that it can be read in. Whatever it holds, it is shown as characters. */
+/** Shows a value as JSON, text, protobuf or hex. It is never interpreted as markup. */
 
 import { useSignal } from '@preact/signals';
 import { asPlainText, asText, escaped, hexDump, type Key } from '../text/bytes.ts';
@@ -26,7 +26,7 @@ function inForm(value: Key, form: Form): string | undefined {
   return isKubernetes(value) || asPlainText(value) === undefined ? unknownMessage(value) : undefined;
 }
 
-/** The form that tells a person most. */
+/** The most readable form. */
 function bestForm(value: Key): Form {
   const forms = asPlainText(value) === undefined ? (['Protobuf', 'Text', 'Hex'] as const) : FORMS;
   return forms.find((form) => inForm(value, form) !== undefined) ?? 'Hex';

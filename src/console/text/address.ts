@@ -1,18 +1,18 @@
 /**
- * Where the visitor is, as the address says: it can be kept, sent to others, and gone back from. Keys stand there as
- * their bytes, so that a person can write one by hand.
+ * The URL fragment names the view and its parameters, so links and the back button work. Keys appear as their bytes,
+ * so that a person can type one.
  *
  *     #/watchers        #/keys?key=/jobs/café        #/live?key=/jobs/%00%ff&from=1200
  */
 
 import { type Key, typed } from './bytes.ts';
 
-export interface Route {
+export interface ViewAddress {
   readonly view: string;
   readonly query: ReadonlyMap<string, Key>;
 }
 
-export function routeOf(hash: string): Route {
+export function viewAddressOf(hash: string): ViewAddress {
   const [path = '', ...query] = hash.replace(/^#\/?/, '').split('?');
   const fields = query
     .join('?')

@@ -10,13 +10,13 @@ export type Key = string;
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** But for tabs and the ends of lines. */
+/** Control characters, except tabs and line ends. */
 const CONTROL = /(?![\t\r\n])\p{Cc}/u;
 
 const BRIEF_MAX = 120;
 const BRIEF_END = 40;
 
-/** Control characters, and those that would turn the direction of what is around them. */
+/** Control characters, and formatting characters such as bidirectional overrides. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 const NAMED: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };

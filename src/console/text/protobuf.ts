@@ -13,7 +13,7 @@ const KUBERNETES = 'k8s\0';
 /** Messages within messages; what lies deeper is shown as bytes. */
 const DEPTH_MAX = 12;
 
-type Field = { readonly number: number; readonly value: string } | { readonly number: number; readonly bytes: Key };
+type MessageField = { readonly number: number; readonly value: string } | { readonly number: number; readonly bytes: Key };
 
 /** Undefined: it is no protobuf. */
 export function unknownMessage(bytes: Key): string | undefined {
@@ -24,7 +24,7 @@ export function unknownMessage(bytes: Key): string | undefined {
 
 export const isKubernetes = (bytes: Key): boolean => bytes.startsWith(KUBERNETES);
 
-function linesOf(fields: readonly Field[], depth: number): string[] {
+function linesOf(fields: readonly MessageField[], depth: number): string[] {
   const indent = '  '.repeat(depth);
   return fields.flatMap((field) => {
     if ('value' in field) return [`${indent}${field.number}: ${field.value}`];
@@ -41,8 +41,8 @@ function linesOf(fields: readonly Field[], depth: number): string[] {
 }
 
 /** Undefined: these bytes are no message. */
-function fieldsOf(bytes: Key): readonly Field[] | undefined {
-  const fields: Field[] = [];
+function fieldsOf(bytes: Key): readonly MessageField[] | undefined {
+  const fields: MessageField[] = [];
   let at = 0;
   const varint = (): bigint | undefined => {
     let value = 0n;
@@ -74,7 +74,7 @@ function fieldOf(
   wireType: number,
   varint: () => bigint | undefined,
   take: (length: number) => Key | undefined,
-): Field | undefined {
+): MessageField | undefined {
   if (wireType === 0) {
     const value = varint();
     return value === undefined ? undefined : { number, value: String(value) };

@@ -1,5 +1,5 @@
 /**
- * Commands for a shell. Keys are bytes, and an argument can hold all but one of them.
+ * Commands for a shell. Keys are bytes, and an argument can contain any byte except NUL.
  *
  *     /jobs/1  ->  /jobs/1        it's  ->  'it'\''s'        \xff  ->  $'\xff'        \0  ->  none
  */
@@ -20,7 +20,7 @@ export function argument(bytes: Key): string | undefined {
   return `$'${escaped}'`;
 }
 
-/** Who asks, and where. */
+/** The endpoint and the user for a command. */
 export interface Shell {
   /** 'http://127.0.0.1:2379' */
   readonly origin: string;
@@ -32,9 +32,9 @@ export interface Shell {
 export function etcdctl(words: string, names: readonly Key[], { origin, user }: Shell): string | undefined {
   const passed = names.map(argument);
   if (passed.includes(undefined)) return undefined;
-  const place = /^http:\/\/(?:127\.0\.0\.1|localhost):2379$/.test(origin) ? '' : ` --endpoints=${argument(origin)}`;
+  const endpoints = /^http:\/\/(?:127\.0\.0\.1|localhost):2379$/.test(origin) ? '' : ` --endpoints=${argument(origin)}`;
   const who = user === '' ? '' : ` --user=${argument(typed(user))}`;
   // What follows two dashes is no flag.
   const end = names.some((name) => name.startsWith('-')) ? ' --' : '';
-  return [`etcdctl${place}${who} ${words}${end}`, ...passed].join(' ');
+  return [`etcdctl${endpoints}${who} ${words}${end}`, ...passed].join(' ');
 }

@@ -1,9 +1,9 @@
-/** Whether all is well, who leads, and how busy it is. */
+/** The cluster view: health, alarms, throughput and members. */
 
 import { cluster, isEmpty, nameOf, samples, servingMember, versionOf } from '../api/cluster.ts';
 import type { Sample } from '../api/rates.ts';
 import type { Cluster, Member } from '../api/types.ts';
-import { Chart, type Line } from '../parts/chart.tsx';
+import { Chart, type ChartLine } from '../parts/chart.tsx';
 import { MemberLink } from '../parts/member-link.tsx';
 import { Banner, Loading } from '../parts/notice.tsx';
 import { type Column, State, Table } from '../parts/table.tsx';
@@ -38,7 +38,7 @@ export function ClusterView() {
   );
 }
 
-/** One sentence, which says what follows from it. */
+/** The cluster's health in one sentence. */
 function Health({ cluster: seen }: { readonly cluster: Cluster }) {
   const [tone, words] = healthOf(seen);
   return (
@@ -50,16 +50,16 @@ function Health({ cluster: seen }: { readonly cluster: Cluster }) {
 
 function healthOf({ leader, members: all }: Cluster): readonly [tone: 'good' | 'warn' | 'bad', words: string] {
   const members = all.filter(({ role }) => role !== 'replica');
-  if (members.length === 0) return ['bad', 'The cluster is out of reach: this replica shows what it has, writes fail'];
+  if (members.length === 0) return ['bad', 'The cluster is unreachable: this replica shows what it has, writes fail'];
   const unreachable = members.filter(({ isReachable }) => !isReachable);
   const names = unreachable.map(nameOf).join(', ');
   const leading = members.find(({ id }) => id === leader);
   if (leading === undefined || !leading.isReachable) {
-    return ['bad', `No leader: writes wait${names === '' ? '' : `. Out of reach: ${names}`}`];
+    return ['bad', `No leader: writes wait${names === '' ? '' : `. Unreachable: ${names}`}`];
   }
   const leads = `${nameOf(leading)} leads`;
   if (leading.isReachable === 'unknown') return ['good', leads];
-  if (unreachable.length > 0) return ['warn', `${names} out of reach, ${leads}`];
+  if (unreachable.length > 0) return ['warn', `${names} unreachable, ${leads}`];
   return ['good', `${members.length === 1 ? 'The one member is' : `All ${members.length} members are`} up, ${leads}`];
 }
 
@@ -74,15 +74,15 @@ function Alarms({ cluster: { members } }: { readonly cluster: Cluster }) {
   return (
     <>
       {full !== '' && (
-        <Banner tone="bad" title={`The store of ${full} has reached its quota: writes are refused`}>
-          <a href={linkTo('usage')}>See the largest prefixes.</a> Compact the history, give the space back on every
-          member, then end the alarm. If the keys themselves need more, raise <code>--quota-backend-bytes</code> first.
+        <Banner tone="bad" title={`The store of ${full} has reached its quota: writes are rejected`}>
+          <a href={linkTo('usage')}>See the largest prefixes.</a> Compact the history, defragment every
+          member, then disarm the alarm. If the keys themselves need more, raise <code>--quota-backend-bytes</code> first.
           <pre>{'etcdctl compact REVISION\netcdctl defrag --cluster\netcdctl alarm disarm'}</pre>
         </Banner>
       )}
       {corrupt !== '' && (
         <Banner tone="bad" title={`The data of ${corrupt} differs from that of the others`}>
-          Do not trust what it answers. Stop it, remove it from the cluster, and add it again with an empty data
+          Do not trust its responses. Stop it, remove it from the cluster, and add it again with an empty data
           directory.
         </Banner>
       )}
@@ -93,7 +93,7 @@ function Alarms({ cluster: { members } }: { readonly cluster: Cluster }) {
 function Charts() {
   const seen = samples.value;
   const times = seen.map(({ time }) => time);
-  const line = (name: Exclude<keyof Sample, 'time'>, title?: string): Line => ({
+  const line = (name: Exclude<keyof Sample, 'time'>, title?: string): ChartLine => ({
     values: seen.map((sample) => sample[name]),
     ...(title === undefined ? {} : { name: title }),
   });
@@ -110,9 +110,9 @@ function Charts() {
         highMin={10}
       />
       <Chart
-        title="Delay to watchers"
+        title="Watch latency"
         times={times}
-        lines={[line('delayMedianMs', 'median'), line('delayHighMs', 'p99')]}
+        lines={[line('latencyMedianMs', 'median'), line('latencyP99Ms', 'p99')]}
         format={duration}
         highMin={1}
       />
@@ -149,7 +149,7 @@ function Members({ cluster: { members, servedBy } }: { readonly cluster: Cluster
     <Table
       label="Members"
       columns={columns}
-      rows={members.toSorted((a, b) => (indexOf(a) < indexOf(b) ? -1 : 1))}
+      rows={members.toSorted((a, b) => (sortKeyOf(a) < sortKeyOf(b) ? -1 : 1))}
       keyOf={({ id }) => id}
     />
   );
@@ -157,8 +157,8 @@ function Members({ cluster: { members, servedBy } }: { readonly cluster: Cluster
 
 const figuresOf = ({ report, follows }: Member): Member['follows'] => report ?? follows;
 
-/** Replicas behind the members. */
-const indexOf = (member: Member): string => `${member.role === 'replica' ? 1 : 0}${nameOf(member)}`;
+/** Replicas sort after the members. */
+const sortKeyOf = (member: Member): string => `${member.role === 'replica' ? 1 : 0}${nameOf(member)}`;
 
 function Name({ member, isServing }: { readonly member: Member; readonly isServing: boolean }) {
   const [url = ''] = member.clientUrls;
@@ -175,7 +175,7 @@ function Reach({ member }: { readonly member: Member }) {
   const { isReachable, name } = member;
   if (isReachable === 'unknown') return <span class="soft">Not known</span>;
   if (isReachable) return <State tone="good">{figuresOf(member) === undefined ? 'Up, older version' : 'Up'}</State>;
-  return <State tone="bad">{name === '' ? 'Not started yet' : 'Out of reach'}</State>;
+  return <State tone="bad">{name === '' ? 'Not started yet' : 'Unreachable'}</State>;
 }
 
 function Revision({ at, newest }: { readonly at: number | undefined; readonly newest: number }) {
@@ -183,7 +183,7 @@ function Revision({ at, newest }: { readonly at: number | undefined; readonly ne
   return (
     <>
       {count(at)}
-      {/* Members are asked one after the other: a moment apart they are never the same. */}
+      {/* Members report at slightly different times, so a small difference is no lag. */}
       {newest - at > 1000 && <small>{plural(newest - at, 'revision')} behind</small>}
     </>
   );

@@ -1,4 +1,4 @@
-/** For a store without keys: what to type to see what this is. */
+/** First steps, shown while the store has no keys. */
 
 import { Command } from '../parts/copy.tsx';
 import { Empty } from '../parts/notice.tsx';

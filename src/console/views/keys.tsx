@@ -50,7 +50,7 @@ export function KeysView() {
           {key === null && data !== undefined && isEmpty(data) && <FirstKey />}
           {key === null && data !== undefined && !isEmpty(data) && (
             <Empty icon="keys" title="Choose a key">
-              <p>Its value, its history and who holds it will be here.</p>
+              <p>Its value, history, lease and watchers appear here.</p>
             </Empty>
           )}
         </section>

@@ -1,4 +1,4 @@
-/** Leases: how long each still lives without a sign of life, and what goes with it. */
+/** The leases, with their remaining TTLs and their keys. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';

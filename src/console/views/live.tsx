@@ -5,10 +5,10 @@
 
 import { batch, type Signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { CallError, converse, needsLogIn, PERMISSION_DENIED, reasonOf, wantsNewToken } from '../api/call.ts';
-import { type KeyValue, keyValueOf, rangeFields } from '../api/keys.ts';
+import { ApiError, callStream, needsLogIn, PERMISSION_DENIED, reasonOf, wantsNewToken } from '../api/call.ts';
+import { type KeyVersion, keyVersionOf, rangeFields } from '../api/keys.ts';
 import { isVisible } from '../api/poll.ts';
-import type { Header, JsonKeyValue } from '../api/types.ts';
+import type { ResponseHeader, JsonKeyValue } from '../api/types.ts';
 import { Command, Copy, commandFor } from '../parts/copy.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Banner, Empty } from '../parts/notice.tsx';
@@ -18,14 +18,14 @@ import { linkTo } from '../text/address.ts';
 import { beginningOf, brief, type Key, shown, typed } from '../text/bytes.ts';
 import { count } from '../text/numbers.ts';
 
-/** Rows; older ones make way. */
+/** Older rows are dropped. */
 const EVENTS_MAX = 200;
 /** How often the page is drawn again while events come. */
 const DRAWN_EVERY_MS = 150;
 const VALUE_BYTES_MAX = 300;
 
 interface WatchResponse {
-  readonly header?: Header;
+  readonly header?: ResponseHeader;
   readonly created?: boolean;
   readonly canceled?: boolean;
   readonly cancel_reason?: string;
@@ -33,11 +33,11 @@ interface WatchResponse {
   readonly events?: readonly { readonly type?: 'DELETE'; readonly kv: JsonKeyValue }[];
 }
 
-interface Change {
-  /** In the order of their coming. */
+interface LiveEvent {
+  /** In the order of arrival. */
   readonly number: number;
   readonly isDelete: boolean;
-  readonly kv: KeyValue;
+  readonly kv: KeyVersion;
 }
 
 interface Watched {
@@ -104,7 +104,7 @@ function Choice({ name: key, isPrefix, from }: Watched) {
 }
 
 interface StreamState {
-  readonly changes: Signal<readonly Change[]>;
+  readonly changes: Signal<readonly LiveEvent[]>;
   readonly total: Signal<number>;
   /** Where to continue. */
   readonly next: Signal<number>;
@@ -114,7 +114,7 @@ interface StreamState {
 
 function Stream({ name, isPrefix, from }: Watched) {
   const state: StreamState = {
-    changes: useSignal<readonly Change[]>([]),
+    changes: useSignal<readonly LiveEvent[]>([]),
     total: useSignal(0),
     next: useSignal(from),
     problem: useSignal(''),
@@ -146,7 +146,7 @@ function Stream({ name, isPrefix, from }: Watched) {
           )}
           <button type="button" class="plain" onClick={() => (isRunning.value = !isRunning.value)}>
             <Icon name={isRunning.value ? 'pause' : 'play'} />
-            {isRunning.value ? 'Pause' : 'Go on'}
+            {isRunning.value ? 'Pause' : 'Resume'}
           </button>
           <button
             type="button"
@@ -176,7 +176,7 @@ function Stream({ name, isPrefix, from }: Watched) {
 /** Never rejects. */
 async function follow(watched: Watched, state: StreamState, signal: AbortSignal): Promise<void> {
   const { changes, total, next, problem, isRunning } = state;
-  let waiting: Change[] = [];
+  let waiting: LiveEvent[] = [];
   let number = total.value;
   const draw = (): void => {
     if (waiting.length === 0) return;
@@ -192,19 +192,19 @@ async function follow(watched: Watched, state: StreamState, signal: AbortSignal)
   const start_revision = watched.from === 0 ? {} : { start_revision: String(watched.from) };
   const request = { create_request: { ...rangeFields(watched.name, watched.isPrefix), ...start_revision } };
   try {
-    for await (const response of converse<WatchResponse>('v3/watch', request, signal)) {
+    for await (const response of callStream<WatchResponse>('v3/watch', request, signal)) {
       if (wantsNewToken(response.cancel_reason ?? '')) needsLogIn.value = true;
       if (response.canceled === true) throw cancellationOf(response);
       for (const { type, kv } of response.events ?? []) {
-        waiting.push({ number: number++, isDelete: type === 'DELETE', kv: keyValueOf(kv) });
+        waiting.push({ number: number++, isDelete: type === 'DELETE', kv: keyVersionOf(kv) });
       }
-      // While history is sent, the header is ahead of the events. It only tells where a watch from now begins.
+      // While history is sent, the header is ahead of the events. So it counts only for a watch without a start revision.
       const last = response.events?.at(-1);
       if (last !== undefined) next.value = Number(last.kv.mod_revision) + 1;
       else if (next.value === 0) next.value = Number(response.header?.revision ?? 0) + 1;
       if (waiting.length > EVENTS_MAX) waiting = waiting.slice(-EVENTS_MAX);
     }
-    if (!signal.aborted) throw new CallError(0, 'The member has ended the watch. Go on when it is back.');
+    if (!signal.aborted) throw new ApiError(0, 'The member has ended the watch. Resume when it is back.');
   } catch (error) {
     if (!signal.aborted) {
       problem.value = reasonOf(error);
@@ -216,16 +216,16 @@ async function follow(watched: Watched, state: StreamState, signal: AbortSignal)
   }
 }
 
-function cancellationOf({ cancel_reason = '', compact_revision }: WatchResponse): CallError {
+function cancellationOf({ cancel_reason = '', compact_revision }: WatchResponse): ApiError {
   if (compact_revision !== undefined) {
     const revision = count(Number(compact_revision));
-    return new CallError(0, `What was before revision ${revision} is compacted: watch from there, or from now.`);
+    return new ApiError(0, `What was before revision ${revision} is compacted: watch from there, or from now.`);
   }
   const isForbidden = cancel_reason.includes('permission denied');
-  return new CallError(isForbidden ? PERMISSION_DENIED : 0, cancel_reason || 'The member has cancelled the watch.');
+  return new ApiError(isForbidden ? PERMISSION_DENIED : 0, cancel_reason || 'The member has cancelled the watch.');
 }
 
-const COLUMNS: readonly Column<Change>[] = [
+const COLUMNS: readonly Column<LiveEvent>[] = [
   {
     name: 'Key',
     isWide: true,

@@ -1,4 +1,4 @@
-/** Asks who is there. The password goes to the member and nowhere else; what comes back is kept in memory only. */
+/** The login form. The password goes only to the member, and the token is kept only in memory. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';

@@ -5,9 +5,9 @@ import type { Cluster, RepairEvent } from '../api/types.ts';
 import { Banner } from '../parts/notice.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 
-type Row = RepairEvent & { readonly by: string };
+type RepairRow = RepairEvent & { readonly by: string };
 
-const COLUMNS: readonly Column<Row>[] = [
+const COLUMNS: readonly Column<RepairRow>[] = [
   {
     name: 'Repair',
     isWide: true,

@@ -8,7 +8,7 @@ import { Empty, Failure, Loading } from '../parts/notice.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { prefixEnd, shown } from '../text/bytes.ts';
 
-/** Requested one by one: of more than this, the rest is left to etcdctl. */
+/** Each user and role takes a request, so only this many are shown. */
 const SHOWN_MAX = 100;
 
 interface User {
@@ -22,7 +22,7 @@ interface Role {
 }
 
 interface Users {
-  /** Only root sees more than himself. */
+  /** Only root sees other users. */
   readonly isAll: boolean;
   readonly users: readonly User[];
   readonly roles: readonly Role[];

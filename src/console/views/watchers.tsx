@@ -12,7 +12,7 @@ import { linkTo } from '../text/address.ts';
 import { brief, prefixEnd } from '../text/bytes.ts';
 import { count, duration, plural, size } from '../text/numbers.ts';
 
-/** Shown where the whole cluster is. */
+/** The most slow watchers in the cluster view. */
 const SLOW_MAX = 5;
 
 export function WatchersView() {
@@ -44,7 +44,7 @@ export function WatchersView() {
       <section class="card" aria-label="Watchers">
         {error !== undefined && data === undefined && <Failure error={error} />}
         {data === undefined && error === undefined && <Loading />}
-        {data !== undefined && <Found {...data} total={key === undefined ? data.total : 0} />}
+        {data !== undefined && <WatcherTable {...data} total={key === undefined ? data.total : 0} />}
       </section>
     </>
   );
@@ -115,7 +115,7 @@ const COLUMNS: readonly Column<Watcher>[] = [
 
 const keyOf = ({ peer, watchId, range }: Watcher): string => `${peer} ${watchId} ${range.key}`;
 
-function Found({ watchers, total, seesAll }: Watchers) {
+function WatcherTable({ watchers, total, seesAll }: Watchers) {
   if (watchers.length === 0) {
     return (
       <Empty
@@ -123,7 +123,7 @@ function Found({ watchers, total, seesAll }: Watchers) {
         title={seesAll ? 'Nobody watches through this member' : 'You watch nothing through this member'}
       >
         <p>
-          A watcher hears of every change in a range of keys: <code>etcdctl watch --prefix /jobs/</code>
+          A watcher receives every change in a range of keys: <code>etcdctl watch --prefix /jobs/</code>
         </p>
       </Empty>
     );

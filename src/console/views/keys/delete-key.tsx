@@ -2,12 +2,12 @@
 
 import { useSignal } from '@preact/signals';
 import { reasonOf } from '../../api/call.ts';
-import { type KeyValue, remove } from '../../api/keys.ts';
+import { type KeyVersion, remove } from '../../api/keys.ts';
 import { Confirmation } from '../../parts/confirmation.tsx';
 import { shown } from '../../text/bytes.ts';
 
 interface DeleteKeyProps {
-  readonly kv: KeyValue;
+  readonly kv: KeyVersion;
   readonly close: () => void;
   readonly deleted: () => void;
 }
@@ -36,7 +36,7 @@ export function DeleteKey({ kv, close, deleted }: DeleteKeyProps) {
       submit={() => void submit()}
     >
       <p class="mono">{shown(kv.key)}</p>
-      <p class="soft">Whoever watches it hears of that. Its value stays in the history until that is compacted.</p>
+      <p class="soft">Its watchers get a delete event. Its value stays in the history until that is compacted.</p>
     </Confirmation>
   );
 }

@@ -1,6 +1,6 @@
 /**
  * Changes a value. What would change is shown while the visitor types. If somebody else has changed the key meanwhile,
- * nothing is written, and the visitor sees both before he decides.
+ * nothing is written, and the visitor sees both values and decides.
  *
  *     seen at 12, saved     the key is at 12      written
  *                           the key is at 15      theirs is shown against the draft: save over it, or take it
@@ -9,7 +9,7 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { reasonOf } from '../../api/call.ts';
-import { type KeyValue, put, read } from '../../api/keys.ts';
+import { type KeyVersion, put, read } from '../../api/keys.ts';
 import { Difference } from '../../parts/difference.tsx';
 import { Banner } from '../../parts/notice.tsx';
 import { type Draft, draftOf } from '../../text/draft.ts';
@@ -17,19 +17,19 @@ import { problemOf } from '../../text/json.ts';
 import { count } from '../../text/numbers.ts';
 import { dropEdit, editOf, keepEdit } from './unsaved.ts';
 
-/** Without a key for so long, the visitor looks at what changes. */
+/** The diff is updated after this pause in typing. */
 const PAUSE_MS = 250;
 
 interface EditorProps {
-  readonly kv: KeyValue;
+  readonly kv: KeyVersion;
   /** Its value. */
   readonly text: string;
   readonly close: () => void;
-  readonly saved: (kv: KeyValue | undefined) => void;
+  readonly saved: (kv: KeyVersion | undefined) => void;
 }
 
-/** The edit that the visitor has left at this key, or a new one. The value may change while he edits it. */
-function useEdit(newest: KeyValue, newestText: string) {
+/** The edit that the visitor has left at this key, or a new one. The stored value may change meanwhile. */
+function useEdit(newest: KeyVersion, newestText: string) {
   const { kv, text, draft, left } = useMemo(() => {
     const edit = editOf(newest.key) ?? { kv: newest, text: newestText, changed: undefined };
     return { ...edit, draft: draftOf(edit.text), left: edit.changed };
@@ -45,8 +45,8 @@ function useEdit(newest: KeyValue, newestText: string) {
 export function Editor({ kv: newest, text, close, saved }: EditorProps) {
   const { kv, draft, changed, change } = useEdit(newest, text);
   /** The key-value that the visitor knows. Saving replaces only this one. */
-  const seen = useSignal<KeyValue | undefined>(kv);
-  const theirs = useSignal<{ readonly kv: KeyValue | undefined } | undefined>(undefined);
+  const seen = useSignal<KeyVersion | undefined>(kv);
+  const theirs = useSignal<{ readonly kv: KeyVersion | undefined } | undefined>(undefined);
   const problem = useSignal('');
   const area = useRef<HTMLTextAreaElement>(null);
   useEffect(() => area.current?.focus(), []);
@@ -108,7 +108,7 @@ export function Editor({ kv: newest, text, close, saved }: EditorProps) {
   );
 }
 
-function Conflict({ theirs }: { readonly theirs: KeyValue | undefined }) {
+function Conflict({ theirs }: { readonly theirs: KeyVersion | undefined }) {
   if (theirs === undefined) {
     return (
       <Banner tone="warn" title="Somebody has deleted this key in the meantime. Nothing was written.">
@@ -127,7 +127,7 @@ function Conflict({ theirs }: { readonly theirs: KeyValue | undefined }) {
 }
 
 interface ChangesProps {
-  readonly seen: KeyValue | undefined;
+  readonly seen: KeyVersion | undefined;
   readonly draft: Draft;
   readonly text: string;
 }

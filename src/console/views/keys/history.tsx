@@ -3,14 +3,14 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { earlier, type KeyValue } from '../../api/keys.ts';
+import { earlier, type KeyVersion } from '../../api/keys.ts';
 import { Difference } from '../../parts/difference.tsx';
 import { Failure } from '../../parts/notice.tsx';
 import { Value } from '../../parts/value.tsx';
 import { count, size } from '../../text/numbers.ts';
 import { Restore } from './restore.tsx';
 
-/** Read in a row before somebody requests more. */
+/** Revisions that are loaded at a time. */
 const PAGE = 10;
 
 /** What a revision can be compared with, beside the others. */
@@ -18,13 +18,13 @@ const BEFORE = 'before';
 const NOTHING = 'nothing';
 
 interface HistoryProps {
-  readonly newest: KeyValue;
+  readonly newest: KeyVersion;
   readonly isReadOnly: boolean;
-  readonly saved: (kv: KeyValue | undefined) => void;
+  readonly saved: (kv: KeyVersion | undefined) => void;
 }
 
 export function History({ newest, isReadOnly, saved }: HistoryProps) {
-  const kvs = useSignal<readonly KeyValue[]>([newest]);
+  const kvs = useSignal<readonly KeyVersion[]>([newest]);
   const end = useSignal<'created' | 'compacted' | undefined>(undefined);
   const error = useSignal<unknown>(undefined);
   /** Its index. */
@@ -80,7 +80,7 @@ export function History({ newest, isReadOnly, saved }: HistoryProps) {
 }
 
 interface RevisionProps {
-  readonly kv: KeyValue;
+  readonly kv: KeyVersion;
   readonly at: number;
   readonly chosen: Signal<number>;
 }
@@ -98,7 +98,7 @@ function Revision({ kv: { modRevision, value, version }, at, chosen }: RevisionP
 }
 
 interface ComparedProps {
-  readonly kvs: readonly KeyValue[];
+  readonly kvs: readonly KeyVersion[];
   /** The index of the one that is shown. */
   readonly at: number;
   readonly children: ComponentChildren;

@@ -1,8 +1,8 @@
-/** One key: what it holds, who holds it, what it was, and the ways to change it. */
+/** One key: its value, lease, watchers and history, and the buttons that change it. */
 
 import { useSignal } from '@preact/signals';
 import { call } from '../../api/call.ts';
-import type { KeyValue } from '../../api/keys.ts';
+import type { KeyVersion } from '../../api/keys.ts';
 import { read } from '../../api/keys.ts';
 import { usePoll } from '../../api/poll.ts';
 import type { Watchers } from '../../api/types.ts';
@@ -30,7 +30,7 @@ export function KeyPane({ name, isReadOnly }: KeyPaneProps) {
   const { data, error } = polled.value;
   /** What the edit began with. The editor stays, whatever others do to the key. */
   const edited = useSignal<Pick<Edit, 'kv' | 'text'> | undefined>(editOf(name));
-  const saved = (kv: KeyValue | undefined): void => {
+  const saved = (kv: KeyVersion | undefined): void => {
     polled.value = { data: { kv }, error: undefined };
   };
   const command = commandFor('get', name);
@@ -80,13 +80,13 @@ export function KeyPane({ name, isReadOnly }: KeyPaneProps) {
 }
 
 interface PresentProps {
-  readonly kv: KeyValue;
+  readonly kv: KeyVersion;
   readonly isReadOnly: boolean;
-  readonly edit: (kv: KeyValue, text: string) => void;
-  readonly saved: (kv: KeyValue | undefined) => void;
+  readonly edit: (kv: KeyVersion, text: string) => void;
+  readonly saved: (kv: KeyVersion | undefined) => void;
 }
 
-/** The member describes no more. */
+/** The most watchers that a member lists. */
 const WATCHERS_MAX = 200;
 
 const SIDES = ['Value', 'History'] as const;
@@ -128,7 +128,7 @@ function Present({ kv, isReadOnly, edit, saved }: PresentProps) {
   );
 }
 
-function Facts({ kv: { key, createRevision, lease, modRevision, version } }: { readonly kv: KeyValue }) {
+function Facts({ kv: { key, createRevision, lease, modRevision, version } }: { readonly kv: KeyVersion }) {
   const { data } = usePoll(2000, (signal) => call<Watchers>('watchers', { key }, signal)).value;
   return (
     <dl class="facts">

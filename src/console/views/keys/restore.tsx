@@ -2,16 +2,16 @@
 
 import { useSignal } from '@preact/signals';
 import { reasonOf } from '../../api/call.ts';
-import { type KeyValue, put, read } from '../../api/keys.ts';
+import { type KeyVersion, put, read } from '../../api/keys.ts';
 import { Confirmation } from '../../parts/confirmation.tsx';
 import { Difference } from '../../parts/difference.tsx';
 import { count } from '../../text/numbers.ts';
 
 interface RestoreProps {
-  readonly newest: KeyValue;
-  readonly old: KeyValue;
+  readonly newest: KeyVersion;
+  readonly old: KeyVersion;
   readonly close: () => void;
-  readonly saved: (kv: KeyValue | undefined) => void;
+  readonly saved: (kv: KeyVersion | undefined) => void;
 }
 
 export function Restore({ newest, old, close, saved }: RestoreProps) {

@@ -6,7 +6,7 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { CallError, PERMISSION_DENIED } from '../../api/call.ts';
+import { ApiError, PERMISSION_DENIED } from '../../api/call.ts';
 import { childrenOf, FOUND_MAX, search, writes } from '../../api/keys.ts';
 import { usePoll } from '../../api/poll.ts';
 import type { Folder, Leaf } from '../../api/types.ts';
@@ -55,18 +55,18 @@ interface LevelProps extends TreeProps {
   readonly depth: number;
 }
 
-type Found =
+type LevelContent =
   | { readonly children: readonly (Folder | Leaf)[]; readonly hasMore: boolean }
   /** The visitor may not see the whole level. */
   | { readonly readable: readonly KeyRange[] };
 
-const LOOK_EVERY_MS = 3000;
+const POLL_EVERY_MS = 3000;
 const SIZES_EVERY_MS = 15_000;
 /** The largest folders of a level get their sizes. */
 const SIZES_MAX = 1000;
 
 /** The first `pages` pages of a level. */
-async function levelOf(prefix: Key, pages: number, signal: AbortSignal): Promise<Found> {
+async function levelOf(prefix: Key, pages: number, signal: AbortSignal): Promise<LevelContent> {
   const children: (Folder | Leaf)[] = [];
   let next: Key = '';
   for (let page = 0; page < pages && (page === 0 || next !== ''); page++) {
@@ -79,15 +79,15 @@ async function levelOf(prefix: Key, pages: number, signal: AbortSignal): Promise
 
 function Level({ prefix, depth, chosen }: LevelProps) {
   const pages = useSignal(1);
-  const ask = async (signal: AbortSignal): Promise<Found> => {
+  const load = async (signal: AbortSignal): Promise<LevelContent> => {
     try {
       return await levelOf(prefix, pages.value, signal);
     } catch (error) {
-      if (!(error instanceof CallError && error.code === PERMISSION_DENIED && depth === 1)) throw error;
+      if (!(error instanceof ApiError && error.code === PERMISSION_DENIED && depth === 1)) throw error;
       return { readable: await readableRanges(prefix, signal) };
     }
   };
-  const { data, error } = usePoll(LOOK_EVERY_MS, ask, [pages.value, writes.value]).value;
+  const { data, error } = usePoll(POLL_EVERY_MS, load, [pages.value, writes.value]).value;
   const sizes = useUsage(prefix, SIZES_MAX, SIZES_EVERY_MS).data;
 
   if (data === undefined && error !== undefined) return <Failure error={error} />;
@@ -139,7 +139,7 @@ function Level({ prefix, depth, chosen }: LevelProps) {
   );
 }
 
-/** While somebody types, nothing is searched. */
+/** A search begins after this pause in typing. */
 const TYPING_MS = 250;
 /** A search may take long. */
 const SEARCH_EVERY_MS = 600_000;
@@ -151,13 +151,13 @@ async function found(text: Key, signal: AbortSignal): Promise<readonly Leaf[]> {
   try {
     return await search('', text, signal);
   } catch (error) {
-    if (!(error instanceof CallError && error.code === PERMISSION_DENIED)) throw error;
+    if (!(error instanceof ApiError && error.code === PERMISSION_DENIED)) throw error;
     const ranges = (await readableRanges('', signal)).filter(({ key, end }) => end === prefixEnd(key));
     return (await Promise.all(ranges.map(({ key }) => search(key, text, signal)))).flat();
   }
 }
 
-/** Keys that have the text further behind in their names. */
+/** Keys that contain the text but do not begin with it. */
 function Elsewhere({ text, chosen }: { readonly text: Key; readonly chosen: Key | null }) {
   const { data, error } = usePoll(SEARCH_EVERY_MS, (signal) => found(text, signal)).value;
   if (error !== undefined) return <Failure error={error} />;
@@ -174,7 +174,7 @@ function Elsewhere({ text, chosen }: { readonly text: Key; readonly chosen: Key 
   );
 }
 
-/** Somebody who may not see everything begins with what he may. */
+/** The top level for a user who may read only some ranges. */
 function Permitted({ ranges, chosen }: { readonly ranges: readonly KeyRange[]; readonly chosen: Key | null }) {
   if (ranges.length === 0) return <Note>There are no keys here that your user may read.</Note>;
   return (

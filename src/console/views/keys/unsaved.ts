@@ -1,14 +1,14 @@
-/** Edits that a visitor has left without saving them. They are there again when he comes back to the key. */
+/** Edits that a visitor has left without saving them. They are restored when the key is opened again. */
 
 import { user } from '../../api/call.ts';
-import type { KeyValue } from '../../api/keys.ts';
+import type { KeyVersion } from '../../api/keys.ts';
 import type { Key } from '../../text/bytes.ts';
 
 export interface Edit {
-  /** What the visitor edits, as he saw it first, and its value as text. */
-  readonly kv: KeyValue;
+  /** The key-value when the edit began, and its value as text. */
+  readonly kv: KeyVersion;
   readonly text: string;
-  /** What he has made of the text. */
+  /** The edited text. */
   readonly changed: string;
 }
 
