@@ -13,12 +13,12 @@ const STDOUT = 1;
 const STDERR = 2;
 const LINGER_MS = 500;
 
-interface Manifest {
+interface PackageJson {
   readonly version: string;
   readonly engines: { readonly node: string };
 }
 
-function runtime({ version }: Manifest): Runtime {
+function runtime({ version }: PackageJson): Runtime {
   return {
     node: process.version,
     platform: process.platform,
@@ -41,7 +41,7 @@ const IO: ProgramIo = {
 };
 
 async function main(): Promise<number> {
-  const manifest = JSON.parse(readText(new URL('../../package.json', import.meta.url))) as Manifest;
+  const manifest = JSON.parse(readText(new URL('../../package.json', import.meta.url))) as PackageJson;
   const problem = versionProblem(process.version, manifest.engines.node);
   if (problem !== undefined) {
     IO.err(`${problem}\n`);

@@ -217,7 +217,7 @@ export class ClientCalls {
     await this.#call(`${LEASE}/LeaseRevoke`, request, 'unsent', options);
   }
 
-  /** The rest of a lease in seconds, and with `keys` its keys. */
+  /** The remaining TTL of a lease in seconds, and with `keys` its keys. */
   async leaseTimeToLive(id: bigint, options: { readonly keys?: boolean } & CallOptions = {}): Promise<LeaseTimeResult> {
     const fields = { ID: leaseField(idOfInput(id)), keys: options.keys ?? false };
     const message = etcdserverpb.LeaseTimeToLiveRequest.fromObject(fields);

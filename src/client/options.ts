@@ -13,7 +13,7 @@ import { emitWarning } from 'node:process';
 import { closest } from '../base/index.ts';
 import { described, type Extent } from './kv/key-input.ts';
 
-/** The names of all options, so that the compiler finds one that lacks here. */
+/** The names of all options, so that the compiler reports a missing one. */
 export type Names<Options> = { readonly [Name in keyof Options]-?: true };
 
 /** Shorter words are often other words: `port` is no typo of `sort`. */
@@ -26,7 +26,8 @@ const warned = new Set<string>();
  * with other properties, such as a program's configuration.
  */
 export function checkNames(call: string, options: object, names: Readonly<Record<string, true>>, warns = true): void {
-  // A number comes with `keys.map(client.get, client)`. But without its lease, a key would stay.
+  // Other values are ignored, because `keys.map(client.get, client)` passes an index. But ignoring a lease id would
+  // store a key that never expires.
   const isLease = typeof options === 'bigint' && names['lease'];
   if (isLease || options === null) {
     throw new TypeError(`the options of ${call} must be an object, not ${described(options)}`);

@@ -9,7 +9,7 @@ const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 
 type Inspect = (value: unknown, options: object) => string;
 
-/** Has console.log show the objects of a class by this name and what `describe` says of them. */
+/** Makes console.log show the objects of a class as `name` and the fields that `describe` returns. */
 export function printAs<T extends object>(name: string, prototype: T, describe: (self: T) => object): void {
   Object.defineProperty(prototype, INSPECT, {
     value(this: T, _depth: number, options: object, inspect: Inspect) {
@@ -18,7 +18,7 @@ export function printAs<T extends object>(name: string, prototype: T, describe: 
   });
 }
 
-/** Text, where the bytes are some. */
+/** The bytes as text if they are UTF-8, else as base64. */
 export function shown(bytes: Bytes): unknown {
   return isUtf8(bytes) ? textOf(bytes) : { base64: Buffer.from(bytes).toString('base64') };
 }

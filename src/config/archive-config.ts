@@ -7,7 +7,7 @@ import { ConfigError } from './flags/note.ts';
 import { unquoted } from './flags/unquoted.ts';
 import { isSecure } from './flags/url.ts';
 import type { Runtime } from './flags/usage.ts';
-import { type ReplicaSources, serverConfigOf, type UpstreamConfig } from './replica-config.ts';
+import { type ConfigSources, serverConfigOf, type UpstreamConfig } from './replica-config.ts';
 import { readReplicaFlags } from './replica-flags.ts';
 
 export const ARCHIVE_USAGE = `Usage:
@@ -65,7 +65,7 @@ export interface ArchiveConfig extends UpstreamConfig, ArchiverSettings {
 }
 
 /** `argv` begins after the word `archive`. Throws ConfigError. */
-export function archiveConfig(argv: readonly string[], runtime: Runtime, sources: ReplicaSources): ArchiveConfig {
+export function archiveConfig(argv: readonly string[], runtime: Runtime, sources: ConfigSources): ArchiveConfig {
   const { environment, readFile } = sources;
   const flags = readCommandFlags(argv, [...OWN_FLAGS, ...UPSTREAM_FLAGS, ...MEMBER_FLAGS]);
   if (flags.positionals.length > 0) throw new ConfigError(`unknown command ${JSON.stringify(flags.positionals[0])}`);

@@ -3,7 +3,7 @@
 import type { TransportOptions } from '../client/index.ts';
 import type { CommandFlags } from './command-flags.ts';
 import { ConfigError } from './flags/note.ts';
-import type { ReplicaSources } from './replica-config.ts';
+import type { ConfigSources } from './replica-config.ts';
 
 export const CONNECTION_FLAGS = ['endpoints', 'user', 'password', 'cacert', 'cert', 'key'] as const;
 type ConnectionFlag = (typeof CONNECTION_FLAGS)[number];
@@ -15,7 +15,7 @@ export const CONNECTION_USAGE = `As for etcdctl, also as variables such as ETCDC
 /** Throws ConfigError, or the error of a file that cannot be read. */
 export function connectionOf(
   flags: Pick<CommandFlags<ConnectionFlag>, 'all'>,
-  { environment, readFile }: ReplicaSources,
+  { environment, readFile }: ConfigSources,
 ): TransportOptions {
   const setting = (name: ConnectionFlag): string | undefined =>
     flags.all(name).at(-1) ?? (environment[`ETCDCTL_${name.toUpperCase()}`] || undefined);

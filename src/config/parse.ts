@@ -134,7 +134,7 @@ export function configured(settings: Settings): { readonly config: ServerConfig;
 function withoutEffect(settings: Settings): Note[] {
   const changed = settings.changed();
   for (const { name, use, reason } of changed) {
-    if (use === 'refused') throw new ConfigError(`--${name} cannot be had: ${reason}`);
+    if (use === 'rejected') throw new ConfigError(`--${name} cannot be had: ${reason}`);
   }
   const idle = changed.filter(({ use }) => use === 'idle');
   if (idle.length === 0) return [];

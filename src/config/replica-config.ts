@@ -17,7 +17,7 @@ export interface ReplicaConfig extends Omit<ReplicaFlags, 'rest'> {
 /** What a connection to the upstream needs. */
 export type UpstreamConfig = Pick<ReplicaConfig, 'endpoints' | 'credentials' | 'files' | 'server'>;
 
-export interface ReplicaSources {
+export interface ConfigSources {
   readonly environment: Environment;
   readonly readFile: (path: string) => string;
 }
@@ -26,7 +26,7 @@ export interface ReplicaSources {
 export function replicaConfig(
   argv: readonly string[],
   runtime: Runtime,
-  { environment, readFile }: ReplicaSources,
+  { environment, readFile }: ConfigSources,
 ): ReplicaConfig {
   const { rest, ...own } = readReplicaFlags(argv, environment, readFile);
   const parsed = serverConfigOf(rest, runtime, { environment, readFile });
@@ -39,7 +39,7 @@ export function replicaConfig(
 export function serverConfigOf(
   argv: readonly string[],
   runtime: Runtime,
-  { environment, readFile }: ReplicaSources,
+  { environment, readFile }: ConfigSources,
 ): { readonly config: ServerConfig; readonly notes: readonly Note[] } {
   const parsed = parse(argv, environment, readFile, runtime);
   if (parsed.kind === 'serve') return parsed;

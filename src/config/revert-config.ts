@@ -5,7 +5,7 @@ import type { TransportOptions } from '../client/index.ts';
 import { countOf, readCommandFlags } from './command-flags.ts';
 import { CONNECTION_FLAGS, CONNECTION_USAGE, connectionOf } from './connection-config.ts';
 import { ConfigError } from './flags/note.ts';
-import type { ReplicaSources } from './replica-config.ts';
+import type { ConfigSources } from './replica-config.ts';
 
 export const REVERT_USAGE: string = `Usage:
 
@@ -44,7 +44,7 @@ export interface RevertConfig {
 }
 
 /** `argv` begins after the word `revert`. Throws ConfigError, or the error of a file that cannot be read. */
-export function revertConfig(argv: readonly string[], sources: ReplicaSources): RevertConfig {
+export function revertConfig(argv: readonly string[], sources: ConfigSources): RevertConfig {
   const flags = readCommandFlags(argv, [...OWN_FLAGS, ...CONNECTION_FLAGS], ['apply']);
   if (flags.positionals.length > 0) {
     throw new ConfigError(

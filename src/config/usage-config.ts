@@ -7,7 +7,7 @@ import { USAGE_DEPTH_MAX, USAGE_LIMIT_MAX } from '../rpc/index.ts';
 import { type CommandFlags, countOf, readCommandFlags } from './command-flags.ts';
 import { CONNECTION_FLAGS, CONNECTION_USAGE, connectionOf } from './connection-config.ts';
 import { ConfigError } from './flags/note.ts';
-import type { ReplicaSources } from './replica-config.ts';
+import type { ConfigSources } from './replica-config.ts';
 
 export const USAGE_COMMAND_USAGE: string = `Usage:
 
@@ -56,7 +56,7 @@ export interface TopConfig {
 }
 
 /** `argv` begins after the word `usage`. Throws ConfigError, or the error of a file that cannot be read. */
-export function usageConfig(argv: readonly string[], sources: ReplicaSources): UsageConfig {
+export function usageConfig(argv: readonly string[], sources: ConfigSources): UsageConfig {
   const flags = readCommandFlags(argv, ['prefix', 'depth', 'limit', 'write-out', ...CONNECTION_FLAGS]);
   const [path, extra] = flags.positionals;
   if (extra !== undefined) throw new ConfigError(`unexpected argument ${JSON.stringify(extra)}`);
@@ -80,7 +80,7 @@ export function usageConfig(argv: readonly string[], sources: ReplicaSources): U
 }
 
 /** `argv` begins after the word `top`. Throws like usageConfig. */
-export function topConfig(argv: readonly string[], sources: ReplicaSources): TopConfig {
+export function topConfig(argv: readonly string[], sources: ConfigSources): TopConfig {
   const flags = readCommandFlags(argv, ['write-out', ...CONNECTION_FLAGS], ['once']);
   const [extra] = flags.positionals;
   if (extra !== undefined) throw new ConfigError(`unexpected argument ${JSON.stringify(extra)}`);

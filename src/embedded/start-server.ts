@@ -52,7 +52,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
     for (const plan of plans) members.push(startMember(plan, ports, plans.length === 1));
     if (members.length > 1) await sharePeerUrls(members, plans);
     await Promise.all(members.map(({ ready }) => ready));
-    return new Running(members, { endpoints: plans.flatMap((plan) => plan.advertiseClientUrls), dataDir, release });
+    return new EmbeddedServer(members, { endpoints: plans.flatMap((plan) => plan.advertiseClientUrls), dataDir, release });
   } catch (error) {
     await release();
     throw error;
@@ -92,18 +92,18 @@ async function sharePeerUrls(members: readonly EmbeddedMember[], plans: readonly
   }
 }
 
-interface Parts extends Pick<RunningServer, 'endpoints' | 'dataDir'> {
+interface ServerHandle extends Pick<RunningServer, 'endpoints' | 'dataDir'> {
   readonly release: () => Promise<void>;
 }
 
-class Running implements RunningServer {
+class EmbeddedServer implements RunningServer {
   readonly endpoints: readonly string[];
   readonly dataDir: string;
   readonly #release: () => Promise<void>;
   readonly #failure = new AbortController();
   #closed: Promise<void> | undefined;
 
-  constructor(members: readonly EmbeddedMember[], { endpoints, dataDir, release }: Parts) {
+  constructor(members: readonly EmbeddedMember[], { endpoints, dataDir, release }: ServerHandle) {
     this.endpoints = endpoints;
     this.dataDir = dataDir;
     this.#release = release;

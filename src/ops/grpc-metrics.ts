@@ -6,7 +6,7 @@
  */
 
 import { Status } from '../base/index.ts';
-import type { MetricRegistry, Observe, Row } from './metric-registry.ts';
+import type { MetricRegistry, Observe, CounterSeries } from './metric-registry.ts';
 
 /** The values of the label grpc_code, in the order of the codes. */
 const CODE_NAMES: Readonly<Record<Status, string>> = {
@@ -74,10 +74,10 @@ export function registerGrpcMetrics(
       )
     : undefined;
   const all = new Map<string, MethodMetrics>();
-  const started: Row[] = [];
-  const received: Row[] = [];
-  const sent: Row[] = [];
-  const handled: Row[] = [];
+  const started: CounterSeries[] = [];
+  const received: CounterSeries[] = [];
+  const sent: CounterSeries[] = [];
+  const handled: CounterSeries[] = [];
   for (const [name, { kind }] of methods) {
     const [service = '', method = ''] = name.replace(/^\//, '').split('/');
     const metrics = new MethodMetrics(handling?.(TYPE_NAMES[kind], service, method));

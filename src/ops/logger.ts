@@ -42,7 +42,7 @@ export interface RootLogger extends Logger {
   close(): void;
 }
 
-type Method = 'debug' | 'info' | 'warn' | 'error' | 'fatal';
+type LogMethod = 'debug' | 'info' | 'warn' | 'error' | 'fatal';
 
 const CENSORED = new Set(['authorization', 'key', 'password', 'range_end', 'token', 'value']);
 /** Names of the line's own fields. */
@@ -129,7 +129,7 @@ class LineLogger implements RootLogger {
     this.#close();
   }
 
-  #write(method: Method, message: string, fields: LogFields | undefined): void {
+  #write(method: LogMethod, message: string, fields: LogFields | undefined): void {
     if (!this.#backend.isLevelEnabled(method)) return;
     // pino puts a message last. As a field it keeps its position.
     const line: Record<string, unknown> = this.#name === '' ? {} : { logger: this.#name };
@@ -185,7 +185,7 @@ function consoleLine(json: string): string {
   return `${columns.join('\t')}\n`;
 }
 
-interface Output {
+interface LogOutput {
   write(text: string): void;
   close(): void;
 }
@@ -196,7 +196,7 @@ const STANDARD: ReadonlyMap<string, number> = new Map([
   ['stdout', 1],
 ]);
 
-function openOutput(name: string, rotation: LogRotation | undefined, wall: () => number): Output {
+function openOutput(name: string, rotation: LogRotation | undefined, wall: () => number): LogOutput {
   const descriptor = STANDARD.get(name);
   const stream = destination({ dest: descriptor ?? name, sync: true });
   const file = descriptor === undefined && rotation !== undefined ? new LogFile(name, rotation, wall) : undefined;

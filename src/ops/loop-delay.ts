@@ -3,12 +3,12 @@
  * then was late.
  *
  *     due      |--10 ms--|--10 ms--|
- *     fired    |---------|------------+4 ms held-|------...
+ *     fired    |---------|------------+4 ms late-|------...
  *
  * On an overloaded machine a timer is late as well, because the thread waits for a core. The kernel records these
  * waits (cpu-wait.ts), and they are subtracted:
  *
- *     held = lateness - time that the thread waited for a core since the timer was set
+ *     pause = lateness - time that the thread waited for a core since the timer was set
  *
  * So a slow system call or a read from the disk counts, and other processes do not. A pause is measured from when the
  * timer is due, while the waits since it was set are subtracted. So the result may be too low by as much as the
@@ -42,7 +42,7 @@ export interface LoopReadings {
   readonly cpuWaitMs: () => number;
 }
 
-/** Observes again and again how many seconds the loop was held. Returns a function that stops it. */
+/** Samples for how many seconds the event loop was blocked. Returns a function that stops it. */
 export function watchLoopDelay(
   clock: Clock,
   { activeMs, cpuWaitMs }: LoopReadings,

@@ -74,19 +74,19 @@ export const LIVE: Readonly<Record<keyof Live, Reading>> = {
   proposalsPending: gauge('etcd_server_proposals_pending', 'Proposals that wait to be committed and applied.'),
   applyingSnapshot: gauge(
     'etcd_server_snapshot_apply_in_progress_total',
-    "1 while a snapshot of the leader's takes the place of the store, else 0.",
+    "1 while the leader's snapshot is being installed, else 0.",
   ),
   defragmenting: gauge('etcd_disk_defrag_inflight', '1 while the store is being defragmented, else 0.'),
   quotaBytes: gauge('etcd_server_quota_backend_bytes', 'Size at which the store takes no more writes.'),
   memoryBytes: gauge('watchraft_data_memory_bytes', 'Memory that keys, revisions and leases take.'),
-  memoryQuotaBytes: gauge('watchraft_data_memory_quota_bytes', 'Memory for these at which writes are refused.'),
+  memoryQuotaBytes: gauge('watchraft_data_memory_quota_bytes', 'Memory of keys, revisions and leases at which writes are rejected.'),
   dataHeapBytes: gauge(
     'watchraft_data_heap_bytes',
-    "The part of it that is in Node's heap: the ends of very long keys.",
+    "The data's memory in Node's heap: the ends of very long keys.",
   ),
   dataHeapQuotaBytes: gauge(
     'watchraft_data_heap_quota_bytes',
-    'What of the heap these may take before writes are refused.',
+    'Heap use of very long keys at which writes are rejected.',
   ),
   responseBytes: gauge('watchraft_response_memory_bytes', 'Memory that large responses and their sorts take.'),
   responseQuotaBytes: gauge('watchraft_response_memory_quota_bytes', 'Memory that large responses may take together.'),
@@ -109,7 +109,7 @@ export const LIVE: Readonly<Record<keyof Live, Reading>> = {
   keys: gauge('etcd_debugging_mvcc_keys_total', 'Keys in the index.'),
   sizeBytes: gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the store on disk.'),
   sizeInUseBytes: gauge('etcd_mvcc_db_total_size_in_use_in_bytes', 'Size of what the store holds on disk.'),
-  openReads: gauge('etcd_mvcc_db_open_read_transactions', 'Reads of the store that are under way.'),
+  openReads: gauge('etcd_mvcc_db_open_read_transactions', 'Reads of the store in flight.'),
   watchStreams: gauge('etcd_debugging_mvcc_watch_stream_total', 'Open watch streams.'),
   watchers: gauge('etcd_debugging_mvcc_watcher_total', 'Watchers on all streams.'),
   slowWatchers: gauge('etcd_debugging_mvcc_slow_watcher_total', 'Watchers that are behind the store.'),
@@ -165,8 +165,8 @@ export const COUNTS: Readonly<Record<keyof Counts, Reading>> = {
   heartbeatSendFailures: counter('etcd_server_heartbeat_send_failures_total', 'Heartbeats that a leader sent late.'),
   clientReceivedBytes: counter('etcd_network_client_grpc_received_bytes_total', 'Bytes received from clients.'),
   clientSentBytes: counter('etcd_network_client_grpc_sent_bytes_total', 'Bytes sent to clients.'),
-  healthSuccesses: counter('etcd_server_health_success', 'Answers of /health that said healthy.'),
-  healthFailures: counter('etcd_server_health_failures', 'Answers of /health that said unhealthy.'),
+  healthSuccesses: counter('etcd_server_health_success', 'Responses of /health that said healthy.'),
+  healthFailures: counter('etcd_server_health_failures', 'Responses of /health that said unhealthy.'),
   leasesGranted: counter('etcd_debugging_lease_granted_total', 'Leases granted.'),
   leasesRevoked: counter('etcd_debugging_lease_revoked_total', 'Leases revoked, at their end or before.'),
   leasesRenewed: counter('etcd_debugging_lease_renewed_total', 'Renewals of leases by this member as the leader.'),
@@ -176,7 +176,7 @@ export const COUNTS: Readonly<Record<keyof Counts, Reading>> = {
   ),
   promotions: counter(
     'etcd_server_learner_promote_successes',
-    'Learners that this member was asked to promote and that were.',
+    'Successful learner promotions requested from this member.',
   ),
 };
 
@@ -212,7 +212,7 @@ export const DISTRIBUTIONS: Readonly<Record<Measurement, Distribution>> = {
   },
   walSyncSeconds: {
     name: 'etcd_disk_wal_fsync_duration_seconds',
-    help: 'Time to bring the log to the disk.',
+    help: 'Time to sync the write-ahead log.',
     buckets: MS_TO_16_S,
   },
   walWriteSeconds: {
@@ -297,7 +297,7 @@ export const DISTRIBUTIONS: Readonly<Record<Measurement, Distribution>> = {
   },
   eventLoopDelaySeconds: {
     name: 'watchraft_event_loop_delay_seconds',
-    help: 'How long the event loop was held: how late a timer fires, less what the thread waited for a processor.',
+    help: 'Event-loop pauses: how late a timer fires, less the time that the thread waited for a CPU.',
     buckets: [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5],
   },
 };
@@ -358,7 +358,7 @@ export const LABELLED: Readonly<Record<'apply' | 'range' | 'request', Distributi
   },
   request: {
     name: 'etcd_server_request_duration_seconds',
-    help: 'Time to answer a request, by its kind.',
+    help: 'Time to respond to a request, by its kind.',
     buckets: MS_TO_16_S,
   },
 };

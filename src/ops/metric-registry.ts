@@ -18,7 +18,7 @@ import { Histogram } from './histogram.ts';
 export type Sample = readonly [labels: readonly string[], value: number];
 
 /** Reads a metric's numbers, now or soon. */
-type Reading = () => Iterable<Sample> | Promise<Iterable<Sample>>;
+type ReadSamples = () => Iterable<Sample> | Promise<Iterable<Sample>>;
 
 export interface Family {
   readonly name: string;
@@ -29,7 +29,7 @@ export interface Family {
 export type Observe = (value: number, times?: number) => void;
 
 /** A line of a table: constant labels, and a number that is read. */
-export interface Row {
+export interface CounterSeries {
   readonly labels: Readonly<Record<string, string>>;
   readonly read: () => number;
 }
@@ -55,7 +55,7 @@ export class MetricRegistry {
   }
 
   /** Numbers with labels, read at each scrape. */
-  readings(type: 'counter' | 'gauge', family: Family, labelNames: readonly string[], read: Reading): void {
+  readings(type: 'counter' | 'gauge', family: Family, labelNames: readonly string[], read: ReadSamples): void {
     let isMade = false;
     this.#families.push((library) => {
       if (!isMade) makeMetric(library, type, { ...family, labelNames: [...labelNames] }, read);
@@ -68,7 +68,7 @@ export class MetricRegistry {
    * Counters whose label sets are known from the start. The gRPC table has a thousand of them. The library would take
    * 10 ms to print it; with labels that were printed before, it takes a fraction of one.
    */
-  table(family: Family, rows: readonly Row[]): void {
+  table(family: Family, rows: readonly CounterSeries[]): void {
     const head = headOf(family, 'counter');
     const lines = rows.map(({ labels, read }) => ({ start: `\n${family.name}{${printed(labels)}} `, read }));
     this.#families.push(() => {
@@ -134,7 +134,7 @@ function makeMetric(
   { Counter, Gauge, registry }: Library,
   type: 'counter' | 'gauge',
   options: Family & { readonly labelNames: string[] },
-  read: Reading,
+  read: ReadSamples,
 ): void {
   const { labelNames } = options;
   if (type === 'gauge') {

@@ -112,8 +112,7 @@ export interface Metrics {
   /** The text for Prometheus. */
   readonly render: () => Promise<string>;
   /**
-   * Starts to measure how long the event loop is held. Called when the member is ready, because its start may hold the
-   * loop.
+   * Starts to measure event-loop pauses. Called when the member is ready, because its start may block the loop.
    */
   readonly watchLoop: () => void;
   /** Stops measuring the event loop. */
@@ -178,11 +177,11 @@ const TABLES = {
   total: { name: 'etcd_server_healthchecks_total', help: 'Runs of each check, by outcome.' },
   streams: {
     name: 'etcd_network_server_stream_failures_total',
-    help: 'Watch and keepalive streams that were ended because of what came on them.',
+    help: 'Watch and keepalive streams that were ended because of an invalid message.',
   },
   promotions: {
     name: 'etcd_server_learner_promote_failures',
-    help: 'Learners that this member was asked to promote and that were not.',
+    help: 'Failed learner promotions requested from this member.',
   },
   id: { name: 'etcd_server_id', help: '1 for the id of this member.' },
   version: { name: 'etcd_server_version', help: '1 for the version of this server.' },
@@ -199,10 +198,10 @@ const TABLES = {
   },
   repairs: { name: 'watchraft_repairs_total', help: 'Automatic repairs that this member has made, by action.' },
   repairBlocked: { name: 'watchraft_repair_blocked', help: '1 for each automatic repair that cannot proceed.' },
-  diskFull: { name: 'watchraft_disk_full', help: '1 while this disk is full and the member refuses writes, else 0.' },
+  diskFull: { name: 'watchraft_disk_full', help: '1 while this disk is full and the member rejects writes, else 0.' },
   diskFailed: {
     name: 'watchraft_disk_failed',
-    help: '1 if this disk has failed and the member refuses writes until it is restarted, else 0.',
+    help: '1 if this disk has failed and the member rejects writes until it is restarted, else 0.',
   },
 } as const;
 

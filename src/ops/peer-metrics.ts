@@ -60,7 +60,7 @@ class PeerFamilies {
   }
 
   /** With a label for each end. `own` is the number for this member itself, if it has one. */
-  pairs(type: 'counter' | 'gauge', name: string, local: () => string, help: string, own?: number): ByPeer {
+  links(type: 'counter' | 'gauge', name: string, local: () => string, help: string, own?: number): ByPeer {
     const numbers = new ByPeer();
     const labels = ['Local', 'Remote'];
     this.#registry.readings(type, { name: `etcd_network_${name}`, help }, labels, () => [
@@ -88,9 +88,9 @@ export function registerPeerMetrics(registry: MetricRegistry, local: () => strin
 }
 
 function linkMetrics(families: PeerFamilies, local: () => string): LinkMetrics {
-  const known = families.pairs('gauge', 'known_peers', local, '1 for each known member, also for this one.', 1);
-  const active = families.pairs('gauge', 'active_peers', local, '1 for each peer that answers.');
-  const broken = families.pairs('counter', 'disconnected_peers_total', local, 'Connections to the peer that broke.');
+  const known = families.links('gauge', 'known_peers', local, '1 for each known member, also for this one.', 1);
+  const active = families.links('gauge', 'active_peers', local, '1 for each peer that responds.');
+  const broken = families.links('counter', 'disconnected_peers_total', local, 'Connections to the peer that broke.');
   const sent = families.numbers('counter', 'peer_sent_bytes_total', 'To', 'Bytes sent to the peer.');
   const received = families.numbers('counter', 'peer_received_bytes_total', 'From', 'Bytes received from the peer.');
   const dropped = families.numbers(
@@ -103,7 +103,7 @@ function linkMetrics(families: PeerFamilies, local: () => string): LinkMetrics {
     'counter',
     'peer_received_failures_total',
     'From',
-    'Streams of the peer that were refused.',
+    'Streams of the peer that were rejected.',
   );
   const help = 'From a message to its acknowledgement.';
   const roundTrip = families.durations('peer_round_trip_time_seconds', 'To', help, exponential(0.0001, 2, 16));

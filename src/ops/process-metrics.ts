@@ -12,7 +12,7 @@ export function registerProcessMetrics(registry: MetricRegistry): void {
   const startedSeconds = performance.timeOrigin / 1000;
   registry.reading(
     'counter',
-    { name: 'process_cpu_seconds_total', help: 'Processor time used by the process.' },
+    { name: 'process_cpu_seconds_total', help: 'CPU time used by the process.' },
     () => {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1e6;
@@ -23,7 +23,7 @@ export function registerProcessMetrics(registry: MetricRegistry): void {
   registry.reading('gauge', { name: 'process_resident_memory_bytes', help: 'Memory of the process in RAM.' }, () =>
     process.memoryUsage.rss(),
   );
-  const used = 'Memory of what JavaScript has made and not yet thrown away: above all the index of the keys.';
+  const used = 'Used bytes of the JavaScript heap. The key index is outside of it.';
   registry.reading(
     'gauge',
     { name: 'nodejs_heap_size_used_bytes', help: used },
@@ -31,7 +31,7 @@ export function registerProcessMetrics(registry: MetricRegistry): void {
   );
   registry.reading(
     'gauge',
-    { name: 'nodejs_heap_size_limit_bytes', help: 'What it may come to: beyond it the process ends.' },
+    { name: 'nodejs_heap_size_limit_bytes', help: 'Limit of the JavaScript heap. Beyond it the process aborts.' },
     () => getHeapStatistics().heap_size_limit,
   );
   registry.reading(

@@ -49,7 +49,7 @@ import { ShutdownReason } from './shutdown-reason.ts';
 /** How long calls in flight may take when the member is stopped. */
 const GRACE_MS = 1000;
 
-/** A member that joins, and to which nobody responds, asks again after this time. */
+/** A joining member retries after this time if no peer responds. */
 const JOIN_RETRY_MS = 1000;
 
 /**
@@ -187,7 +187,7 @@ async function runMember(finding: Promise<NewCluster>, server: ServerParts, host
     ending.close();
     await monitoring?.close(GRACE_MS);
     metrics?.close();
-    // If the boot fails, its error is the one being thrown, or the server was told to stop first.
+    // If the boot fails, its error is the one being thrown, or the shutdown began first.
     if (closesAll) booted ??= await booting?.catch(() => undefined);
     await booted?.stop({ handsOver: host.handsOver ?? true });
   }
@@ -199,8 +199,7 @@ interface MemberParts extends Omit<ClientServicesOptions, 'node' | 'reports'> {
 }
 
 /**
- * Opens the data and the peer port. If the store is corrupt, asks the other members for theirs, for as long as it
- * takes.
+ * Opens the data and the peer port. If the store is corrupt, fetches another member's, without a time limit.
  */
 function bootMember(parts: MemberParts): Promise<BootedNode> {
   const { config, clock, logger, tls, metrics, failpoints, cluster, ending } = parts;
@@ -241,8 +240,7 @@ async function serveUntil({ ending, serving, handsOver = true }: Host, options: 
     'cluster-id': node.clusterId,
     'listen-client-urls': config.listenClientUrls.map(({ text }) => text),
   });
-  // Not awaited: the service manager may be slow to accept the notification, and the member must end when it is asked
-  // to.
+  // Not awaited: the service manager may be slow to accept the notification, and that must not delay a shutdown.
   void serving();
   const failure = await ending.begun;
   // Before clients are disconnected: while there is no leader, other members reject clients that require one, such as

@@ -58,9 +58,9 @@ function statusOf({ target, manifest, heartbeat, catalog, bytes, problems }: Arc
   };
 }
 
-type Status = ReturnType<typeof statusOf> & { readonly verified: { files: number; isDecoded: boolean } | undefined };
+type ArchiveStatus = ReturnType<typeof statusOf> & { readonly verified: { files: number; isDecoded: boolean } | undefined };
 
-function textOf(status: Status): string {
+function textOf(status: ArchiveStatus): string {
   const { archiver, lagSeconds, ranges, gaps, verified } = status;
   const rows: (readonly [label: string, text: string])[] = [
     ['archive', `${status.location} (format ${status.format}, ${status.encrypted ? 'encrypted' : 'not encrypted'})`],

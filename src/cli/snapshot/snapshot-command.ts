@@ -80,7 +80,7 @@ export async function snapshotCommand(argv: readonly string[], io: CommandIo): P
   }
 }
 
-async function restore({ file, values, server }: CommandLine, io: CommandIo): Promise<void> {
+async function restore({ file, values, server }: SnapshotArguments, io: CommandIo): Promise<void> {
   const request = { file, server, logger: io.logger, ...restoreOptions(values) };
   const { 'at-revision': revision, 'at-time': time, history, identity, 'to-file': toFile } = values;
   const hasArchiveFlag = [revision, time, history, identity, toFile].some((value) => value !== undefined);
@@ -111,7 +111,7 @@ const SWITCH = /^--(?:mark-compacted|skip-hash-check)$/;
 
 type Values = Readonly<Record<string, string | undefined>>;
 
-interface CommandLine {
+interface SnapshotArguments {
   readonly verb: 'status' | 'restore';
   readonly file: string;
   readonly values: Values;
@@ -119,7 +119,7 @@ interface CommandLine {
   readonly server: readonly string[];
 }
 
-function read(argv: readonly string[]): CommandLine {
+function read(argv: readonly string[]): SnapshotArguments {
   const text = { type: 'string' } as const;
   const { values, positionals } = parseArgs({
     // etcdutl takes -w=json, and a switch with a value or without. parseArgs has neither.

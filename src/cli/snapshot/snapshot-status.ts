@@ -15,7 +15,7 @@ export async function snapshotStatus(path: string, format: StatusFormat): Promis
   });
 }
 
-interface Status {
+interface SnapshotStatus {
   readonly hash: number;
   readonly revision: number;
   readonly totalKey: number;
@@ -23,7 +23,7 @@ interface Status {
   readonly version: string;
 }
 
-async function statusOf(file: SnapshotFile): Promise<Status> {
+async function statusOf(file: SnapshotFile): Promise<SnapshotStatus> {
   if (file.format === 'etcd') {
     const { revision, keys, crc, version } = summarizeEtcd(file.database());
     return { hash: crc, revision, totalKey: keys, totalSize: file.bytes, version };
@@ -32,7 +32,7 @@ async function statusOf(file: SnapshotFile): Promise<Status> {
   return { hash: crc, revision, totalKey: records, totalSize: file.bytes, version: SERVER_VERSION };
 }
 
-function formatted(status: Status, format: StatusFormat): string {
+function formatted(status: SnapshotStatus, format: StatusFormat): string {
   const { hash, revision, totalKey, totalSize, version } = status;
   switch (format) {
     case 'simple':

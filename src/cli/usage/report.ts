@@ -39,14 +39,14 @@ export function nameText(name: string): string {
 
 export const countText = (count: number): string => Math.round(count).toLocaleString('en');
 
-export interface Column<T> {
+export interface TextColumn<T> {
   readonly title: string;
   readonly cell: (row: T) => string;
   /** Other columns are numbers, and are aligned at the right. */
   readonly isText?: boolean;
 }
 
-export function tableLines<T>(columns: readonly Column<T>[], rows: readonly T[]): string[] {
+export function tableLines<T>(columns: readonly TextColumn<T>[], rows: readonly T[]): string[] {
   const padded = columns.map(({ title, cell, isText }, at) => {
     const cells = [title, ...rows.map(cell)];
     const width = Math.max(...cells.map(({ length }) => length));

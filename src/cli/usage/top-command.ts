@@ -8,7 +8,7 @@ import type { ClientReport, ClientsReport, ExpensiveRequest } from '../../rpc/in
 import { runCommand } from '../archive/command.ts';
 import type { ProgramIo, Screen } from '../program-io.ts';
 import { sizeText } from '../snapshot/snapshot-status.ts';
-import { type Column, countText, fetchReport, jsonLine, keyField, keyText, nameText, tableLines } from './report.ts';
+import { type TextColumn, countText, fetchReport, jsonLine, keyField, keyText, nameText, tableLines } from './report.ts';
 
 const REFRESH_MS = 1000;
 const DEADLINE_MS = 5000;
@@ -73,13 +73,13 @@ function asJson({ total, clients, expensive }: ClientsReport): string {
 
 const millisecondsText = (ms: number): string => `${ms.toFixed(ms < 100 ? 1 : 0)} ms`;
 
-const WHO: readonly Column<ClientReport | ExpensiveRequest>[] = [
+const WHO: readonly TextColumn<ClientReport | ExpensiveRequest>[] = [
   { title: 'USER', isText: true, cell: ({ user }) => nameText(user) },
   { title: 'ADDRESS', isText: true, cell: ({ address }) => nameText(address) },
   { title: 'AGENT', isText: true, cell: ({ agent }) => nameText(agent.slice(0, AGENT_LENGTH_MAX)) },
 ];
 
-const CLIENTS: readonly Column<ClientReport>[] = [
+const CLIENTS: readonly TextColumn<ClientReport>[] = [
   ...WHO,
   { title: 'REQ/S', cell: ({ requestsPerSecond }) => countText(requestsPerSecond) },
   { title: 'PREFIX', isText: true, cell: ({ prefix }) => (prefix === '' ? '-' : keyText(prefix)) },
@@ -101,7 +101,7 @@ const CLIENTS: readonly Column<ClientReport>[] = [
   },
 ];
 
-const EXPENSIVE: readonly Column<ExpensiveRequest>[] = [
+const EXPENSIVE: readonly TextColumn<ExpensiveRequest>[] = [
   ...WHO,
   { title: 'LATENCY', cell: ({ latencyMs }) => millisecondsText(latencyMs) },
   { title: 'IN', cell: ({ bytesIn }) => sizeText(bytesIn) },

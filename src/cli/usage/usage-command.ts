@@ -17,12 +17,12 @@ import { runCommand } from '../archive/command.ts';
 import type { ProgramIo } from '../program-io.ts';
 import { replicaCopy } from '../snapshot/replica-copy.ts';
 import { sizeText } from '../snapshot/snapshot-status.ts';
-import { type Column, countText, fetchReport, jsonLine, keyField, keyText, tableLines } from './report.ts';
+import { type TextColumn, countText, fetchReport, jsonLine, keyField, keyText, tableLines } from './report.ts';
 
 const DEADLINE_MS = 120_000;
 
 /** A replica names the prefixes that it copies, if the query goes beyond them. */
-type Report = UsageReport & { readonly copied?: readonly Key[] };
+type ReportWithCopied = UsageReport & { readonly copied?: readonly Key[] };
 
 /** `argv` begins after the word `usage`. Resolves to the exit code. */
 export function usageCommand(argv: readonly string[], io: ProgramIo): Promise<number> {
@@ -38,7 +38,7 @@ export function usageCommand(argv: readonly string[], io: ProgramIo): Promise<nu
   });
 }
 
-async function ofServer(connection: TransportOptions, query: UsageQuery): Promise<Report> {
+async function ofServer(connection: TransportOptions, query: UsageQuery): Promise<ReportWithCopied> {
   const client = connect(connection);
   try {
     return await fetchReport(client, 'usage', query, DEADLINE_MS);
@@ -52,7 +52,7 @@ const NO_RECORDS: Backend = { getRecord: ignore, putRecord: ignore, deleteRecord
 const ANY_LEASE: LeaseBook = { exists: () => true, attach: ignore, detach: ignore };
 
 /** Builds the index of the snapshot's records, as a start does, and keeps nothing else. */
-function ofSnapshot(path: string, query: UsageQuery): Promise<Report> {
+function ofSnapshot(path: string, query: UsageQuery): Promise<ReportWithCopied> {
   return withSnapshotFile(path, replicaCopy, async (file) => {
     // etcd's own database has no hash.
     if (file.hasHash) await file.checkHash();
@@ -71,7 +71,7 @@ function ofSnapshot(path: string, query: UsageQuery): Promise<Report> {
   });
 }
 
-function asJson({ revision, total, prefixCount, prefixes, largestKeys, mostChangedKeys }: Report): string {
+function asJson({ revision, total, prefixCount, prefixes, largestKeys, mostChangedKeys }: ReportWithCopied): string {
   const entry =
     (field: string) =>
     ({ name, keys, liveBytes, revisions, historyBytes }: Usage): object => ({
@@ -91,15 +91,15 @@ function asJson({ revision, total, prefixCount, prefixes, largestKeys, mostChang
   });
 }
 
-const SIZES: readonly Column<Usage>[] = [
+const SIZES: readonly TextColumn<Usage>[] = [
   { title: 'TOTAL', cell: ({ liveBytes, historyBytes }) => sizeText(liveBytes + historyBytes) },
   { title: 'LIVE', cell: ({ liveBytes }) => sizeText(liveBytes) },
   { title: 'HISTORY', cell: ({ historyBytes }) => sizeText(historyBytes) },
   { title: 'REVISIONS', cell: ({ revisions }) => countText(revisions) },
 ];
 
-function asTables({ revision, total, prefixCount, prefixes, largestKeys, mostChangedKeys }: Report): string {
-  const prefixColumns: Column<Usage>[] = [
+function asTables({ revision, total, prefixCount, prefixes, largestKeys, mostChangedKeys }: ReportWithCopied): string {
+  const prefixColumns: TextColumn<Usage>[] = [
     ...SIZES,
     { title: 'KEYS', cell: ({ keys }) => countText(keys) },
     { title: 'PREFIX', isText: true, cell: ({ name }) => (name === '' ? '(all keys)' : keyText(name)) },

@@ -34,9 +34,9 @@ export interface AuthStatus {
   readonly authRevision: number;
 }
 
-type Call = (method: string, request: Bytes, retry: Retry, options?: CallOptions) => Promise<Bytes>;
+type AuthCall = (method: string, request: Bytes, retry: Retry, options?: CallOptions) => Promise<Bytes>;
 
-interface Message<Fields> {
+interface RequestEncoder<Fields> {
   encode(fields: Fields): { finish(): Bytes };
 }
 
@@ -49,10 +49,10 @@ const TEXTS: ReadonlySet<string> = new Set(['name', 'password', 'user', 'role'])
  * methods reject with a ClientError: `userNotFound` for example, or `permissionDenied` if the client is not root.
  */
 export class Auth {
-  readonly #call: Call;
+  readonly #call: AuthCall;
 
   /** @internal */
-  constructor(call: Call) {
+  constructor(call: AuthCall) {
     this.#call = call;
   }
 
@@ -154,7 +154,7 @@ export class Auth {
 
   #read<Fields extends object>(
     method: string,
-    message: Message<Fields>,
+    message: RequestEncoder<Fields>,
     fields: Fields,
     options?: CallOptions,
   ): Promise<Bytes> {
@@ -163,7 +163,7 @@ export class Auth {
 
   async #change<Fields extends object>(
     method: string,
-    message: Message<Fields>,
+    message: RequestEncoder<Fields>,
     fields: Fields,
     options?: CallOptions,
   ): Promise<void> {
@@ -172,7 +172,7 @@ export class Auth {
 }
 
 /** Throws a TypeError for names and passwords that are no text. The generated code would send an empty one. */
-function encoded<Fields extends object>(message: Message<Fields>, fields: Fields): Bytes {
+function encoded<Fields extends object>(message: RequestEncoder<Fields>, fields: Fields): Bytes {
   for (const [name, value] of Object.entries(fields)) {
     const isMissing = TEXTS.has(name) && typeof value !== 'string';
     if (isMissing) throw new TypeError(`the ${name} must be text, not ${kindOf(value)}`);

@@ -60,7 +60,7 @@ export function integerOfInput(input: number | undefined, what: string): number 
   throw new TypeError(`${what} must be an integer${limit}, not ${described(input)}${hint}`);
 }
 
-/** A number, or the text of one, as variables have it. */
+/** A number, or its text from an environment variable. */
 export function numberOfInput(input: unknown, what: string): number {
   const number = Number(input);
   if (Number.isNaN(number)) throw new TypeError(`${what} must be a number, not ${described(input)}`);

@@ -18,7 +18,7 @@ export interface WireRange {
 /** As range_end: all keys from `key` on. As a key: the first possible one. */
 const ZERO: Bytes = Uint8Array.of(0);
 
-/** Not any text, because `{ prefix: 'a/' }` with an empty key would mean all keys. */
+/** Not every truthy value counts, because `{ prefix: 'a/' }` with an empty key would mean all keys. */
 export const isRange = (value: unknown): boolean => value === true || value === 1 || value === 'true';
 
 export class Keyspace {

@@ -69,7 +69,7 @@ export function rangeRequest(
   const range = space.range(key, options);
   const { by, order } = sortOf(options.sort);
   return {
-    // Spread, among so many fields, they would cost more than all the rest of a request.
+    // Not spread: in an object of this size, a spread would cost more than the rest of the request.
     key: range.key,
     range_end: range.range_end,
     limit: integerOfInput(options.limit, 'limit'),
@@ -143,7 +143,7 @@ export function fencedRequest(
   return { compare: [wireCompare(WHOLE_STORE, isHeld)], success: [wireOperation(space, operation)] };
 }
 
-/** Whether a transaction may be made twice. */
+/** Whether a transaction only reads, so that it may be retried. */
 export function isReading({ success = [], failure = [] }: Txn): boolean {
   return [...success, ...failure].every(
     (operation) => operation.kind === 'get' || (operation.kind === 'txn' && isReading(operation.txn)),

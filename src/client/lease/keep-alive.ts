@@ -216,10 +216,10 @@ export class KeepAliveStream {
   }
 
   #isSilent(raw: RawStream): boolean {
-    const deadline = 2 ** this.#silencesOf(raw);
+    const factor = 2 ** this.#silencesOf(raw);
     return this.#all().some(
       ({ sentAt, sentAtListened, everyMs }) =>
-        sentAt !== undefined && this.#listenedMs - Math.max(sentAtListened, this.#receivedAt) >= everyMs * deadline,
+        sentAt !== undefined && this.#listenedMs - Math.max(sentAtListened, this.#receivedAt) >= everyMs * factor,
     );
   }
 

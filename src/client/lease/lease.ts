@@ -23,7 +23,7 @@ export interface LeaseGrantResult {
   readonly ttl: number;
 }
 
-/** The rest of a lease. */
+/** The remaining TTL of a lease. */
 export interface LeaseTimeResult {
   /** Seconds that are left; -1 if the lease does not exist. */
   readonly ttl: number;

@@ -89,7 +89,7 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** Repeats it until it succeeds. Undefined: there is no need any more. */
+  /** Retries the write until it succeeds. Resolves to undefined if the registration or the client is closed. */
   async #again(): Promise<Session | undefined> {
     const { signal } = this.#closing;
     for (let attempt = 1; !signal.aborted; attempt++) {

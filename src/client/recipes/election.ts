@@ -13,7 +13,7 @@ import type { KeyValue } from '../message.ts';
 import { printAs } from '../printing.ts';
 import type { CallOptions } from '../transport/transport.ts';
 import { cancellable } from '../watch/cancellable-iterator.ts';
-import { acquireOwnership, Lock, type LockOptions, type Ownership } from './lock.ts';
+import { acquireOwnership, Lock, type LockOptions, type LockOwnership } from './lock.ts';
 import { type QueueEntry, retryTransient, untilChanged } from './wait-queue.ts';
 
 /** The leadership of an election. It lasts until `resign`, or until its lease is lost or its key is deleted. */
@@ -22,7 +22,7 @@ export class Leadership extends Lock {
   readonly #entry: QueueEntry;
 
   /** @internal */
-  constructor(client: ClientCalls, name: string, ownership: Ownership) {
+  constructor(client: ClientCalls, name: string, ownership: LockOwnership) {
     super(client, name, ownership);
     this.#client = client;
     this.#entry = ownership.entry;

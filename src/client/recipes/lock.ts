@@ -61,7 +61,7 @@ export class Lock implements Fence, AsyncDisposable {
   readonly #ended = new AbortController();
 
   /** @internal */
-  constructor(client: ClientCalls, name: string, { entry, session, revision }: Ownership) {
+  constructor(client: ClientCalls, name: string, { entry, session, revision }: LockOwnership) {
     this.name = name;
     this.key = client.keyInStore(entry.key);
     this.revision = entry.revision;
@@ -116,7 +116,7 @@ export class Lock implements Fence, AsyncDisposable {
   }
 }
 
-export interface Ownership {
+export interface LockOwnership {
   readonly entry: QueueEntry;
   readonly session: Session;
   /** A revision at which the key was the first in the queue. */
@@ -131,7 +131,7 @@ export async function acquireOwnership(
   client: ClientCalls,
   queue: QueueOptions,
   options: LockOptions,
-): Promise<Ownership> {
+): Promise<LockOwnership> {
   checkNames('a lock', options, LOCK);
   const deadline = new Deadline(`'${queue.name}' was not free`, options);
   try {
@@ -155,7 +155,7 @@ async function waitInQueue(
   { own, others, value }: QueueOptions,
   ttl: number | undefined,
   deadline: Deadline,
-): Promise<Ownership> {
+): Promise<LockOwnership> {
   const session = await Session.begin(client, { ttl, signal: deadline.signal });
   const both = new Deadline('', { signal: deadline.signal });
   both.follow(session.signal);

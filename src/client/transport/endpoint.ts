@@ -3,10 +3,10 @@
  *
  *     127.0.0.1            127.0.0.1:2379
  *     http://db:4000/      db:4000
- *     https://db           db:2379, in TLS
+ *     https://db           db:2379, with TLS
  *     ::1                  [::1]:2379
  *     a,b:4000             a:2379 and b:4000
- *     unix:/run/db.sock    as it stands; so are all other schemes that gRPC resolves
+ *     unix:/run/db.sock    unchanged, like all other schemes that gRPC resolves
  */
 
 import { isIP } from 'node:net';
@@ -16,9 +16,9 @@ import { credentialsForAddress } from './ip-credentials.ts';
 
 /** Certificates and options of TLS. Certificates and keys are PEM text. */
 export interface ClientTls {
-  /** The CA bundle that verifies the servers. Default: those of Node.js. */
+  /** The CA bundle that verifies the servers. Default: the CAs of Node.js. */
   readonly ca?: string | undefined;
-  /** The certificate of this client; `key` belongs to it. */
+  /** The client certificate. `key` is its private key. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
   /** The host name in the servers' certificates, if it is not that of the endpoint. */
@@ -27,25 +27,25 @@ export interface ClientTls {
   readonly verifies?: boolean | undefined;
 }
 
-interface Address {
-  /** As gRPC wants it. */
+interface GrpcTarget {
+  /** The target in gRPC's syntax. */
   readonly target: string;
   readonly scheme: 'http' | 'https' | undefined;
 }
 
 const PORT_DEFAULT = 2379;
-/** Schemes of gRPC itself. */
+/** The schemes that gRPC resolves itself. */
 const RESOLVED_BY_GRPC = /^(?:dns|unix|ipv4|ipv6):/;
 const HTTP = /^(?:(?<scheme>https?):\/\/)?(?<host>\[[0-9a-f:.%]+\]|[^[\]:/\s]+)(?::(?<port>\d+))?(?:\/.*)?$/i;
 const BARE_IPV6 = /^[0-9a-f]*:[0-9a-f.]*:[0-9a-f:.]*$/i;
 
 const CHANNEL_OPTIONS: ChannelOptions = {
-  // Responses are as large as what was requested; the server has its own limits for requests.
+  // No size limits here: a response is as large as the requested range, and the server limits requests.
   'grpc.max_receive_message_length': -1,
   'grpc.max_send_message_length': -1,
-  // grpc-js would keep the messages of long streams to send them again.
+  // With retries, grpc-js would buffer the messages of long streams.
   'grpc.enable_retries': 0,
-  // Without pings a network that drops packets gives no sign at all. etcd allows one every 5 s while a call is open.
+  // Only pings detect a network that drops packets. etcd allows one every 5 s while a call is open.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
   'grpc.initial_reconnect_backoff_ms': 50,
@@ -58,11 +58,11 @@ const CHANNEL_OPTIONS: ChannelOptions = {
   'grpc-node.flow_control_window': 1024 * 1024,
 };
 
-/** Loopback and unspecified addresses, and names for them. A proxy would take them for its own. */
+/** Loopback and unspecified addresses, and names for them. They bypass an HTTP proxy, which would connect to its own host. */
 const LOCAL_ADDRESS = /^(?:(?:::ffff:)?127\.[\d.]+|0\.0\.0\.0|[0:]+1?)$/i;
 const LOCAL_NAME = /(?:^|\.)localhost\.?$/i;
 
-/** Returns the single endpoints. Throws a TypeError that says what is wanted. */
+/** Splits comma-separated lists and validates each endpoint. Throws a TypeError. */
 export function endpointsOf(endpoints: readonly string[]): string[] {
   if (!Array.isArray(endpoints)) {
     const example = typeof endpoints === 'string' ? `: ['${String(endpoints)}']` : " of 'host:port'";
@@ -74,7 +74,7 @@ export function endpointsOf(endpoints: readonly string[]): string[] {
   return single;
 }
 
-/** Commas in gRPC's own schemes, and those that are not between endpoints, stay. */
+/** Splits at commas, unless the text has a gRPC scheme or one of its parts is not an endpoint. */
 function split(list: string): string[] {
   if (typeof list !== 'string' || !list.includes(',') || RESOLVED_BY_GRPC.test(list.trim())) return [list];
   const parts = list.split(',').flatMap((part) => part.trim() || []);
@@ -82,8 +82,8 @@ function split(list: string): string[] {
   return isList && parts.length > 0 ? parts : [list];
 }
 
-/** Throws a TypeError for what is no endpoint. */
-export function addressOf(endpoint: string): Address {
+/** Throws a TypeError for an invalid endpoint. */
+export function addressOf(endpoint: string): GrpcTarget {
   if (typeof endpoint !== 'string') throw new TypeError(`an endpoint must be text, not ${typeof endpoint}`);
   const text = endpoint.trim();
   if (RESOLVED_BY_GRPC.test(text)) return { target: text, scheme: undefined };
@@ -94,12 +94,12 @@ export function addressOf(endpoint: string): Address {
       `'${endpoint}' is no endpoint: 'host:port' is one, 'http://' or 'https://' may stand before it`,
     );
   }
-  const secure = scheme?.toLowerCase();
-  return { target: `${host}:${port}`, scheme: secure === 'http' || secure === 'https' ? secure : undefined };
+  const lower = scheme?.toLowerCase();
+  return { target: `${host}:${port}`, scheme: lower === 'http' || lower === 'https' ? lower : undefined };
 }
 
 /**
- * The connection to an endpoint, which is made when it is first needed.
+ * Creates the grpc-js client for an endpoint. It connects at the first call.
  * @internal
  */
 export function grpcClientOf(endpoint: string, tls: ClientTls | undefined): GrpcClient {
@@ -128,7 +128,7 @@ function hostOf(target: string): string {
   return first.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
 }
 
-/** Throws a TypeError for a path, which OpenSSL would ignore, or call a lack of a start line. */
+/** Throws a TypeError for text that is not PEM, such as a path. OpenSSL would ignore it, or report 'no start line'. */
 function checkPem(files: Pick<ClientTls, 'ca' | 'cert' | 'key'>): void {
   for (const [name, text] of Object.entries(files)) {
     if (!text || textOf(text).includes('-----BEGIN ')) continue;

@@ -17,7 +17,7 @@ import type { Transport } from '../transport/transport.ts';
 
 type WireKeyValue = mvccpb.KeyValue.$Properties;
 
-export class History {
+export class HistoryCheck {
   #clusterId = 0n;
   #revision = 0;
   #lastPut: WireKeyValue | undefined;

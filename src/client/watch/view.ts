@@ -53,7 +53,7 @@ export interface ViewEvents<T> {
   readonly invalid: Invalid;
 }
 
-interface Entry<T> {
+interface ViewEntry<T> {
   readonly name: string;
   readonly revision: number;
   /** The CRC of the value. In another history a key may have another value at the same revision. */
@@ -74,7 +74,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
   readonly #prefix: BytesInput;
   readonly #parse: (bytes: Bytes) => T;
   readonly #stream: WatchStream;
-  readonly #entries = new Map<Key, Entry<T>>();
+  readonly #entries = new Map<Key, ViewEntry<T>>();
   readonly #invalid = new Map<string, Invalid>();
   readonly #listeners: Listeners<T> = { change: new Set(), invalid: new Set() };
   readonly #feeds = new Set<ChangeFeed<T>>();

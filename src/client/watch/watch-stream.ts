@@ -22,7 +22,7 @@ import { checkNames, checkSignal, EXTENT, isOn, type Names } from '../options.ts
 import { backoffMs } from '../transport/backoff.ts';
 import { type RawStream, reasonOf, type StreamStatus } from '../transport/connection.ts';
 import type { Transport } from '../transport/transport.ts';
-import { History } from './history.ts';
+import { HistoryCheck } from './history.ts';
 import { FILTERS, Watch, type WatchFilter, type WatchHost } from './watch.ts';
 
 /** Options of a watch. */
@@ -105,7 +105,7 @@ export class WatchStream implements WatchHost {
   #retryTimer: NodeJS.Timeout | undefined;
   /** Set from the loss of a stream until the next one is opened. */
   #isReconnecting = false;
-  #history = new History();
+  #history = new HistoryCheck();
   #attempt = 0;
   #reconnections = 0;
 
@@ -217,7 +217,7 @@ export class WatchStream implements WatchHost {
 
   #connect(): void {
     // Without a watch to resume, the old history no longer matters.
-    if (this.#resumable().length === 0) this.#history = new History();
+    if (this.#resumable().length === 0) this.#history = new HistoryCheck();
     const connected: Connected = {
       raw: this.#transport.duplex(
         METHOD,

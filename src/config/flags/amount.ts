@@ -28,7 +28,7 @@ export function durationOf(text: string): number | undefined {
 const SIZE = /^(?<amount>\d+(?:\.\d+)?) ?(?<unit>[kmgt])(?<binary>i?)b?$/i;
 const UNITS = 'kmgt';
 
-/** 'GB' is none, because people mean 1000^3 and 1024^3 by it. */
+/** 'GB' is not accepted, because it may mean 1000^3 or 1024^3. */
 export function bytesOf(text: string): number | undefined {
   const { amount, unit = '', binary } = SIZE.exec(text)?.groups ?? {};
   return binary ? Number(amount) * 1024 ** (UNITS.indexOf(unit.toLowerCase()) + 1) : undefined;

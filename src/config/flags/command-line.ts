@@ -37,8 +37,8 @@ export function readCommandLine(argv: readonly string[], settings: Settings): Co
     const flag = flagCalled(name);
     if (flag === undefined) {
       const meant = meantBy(name);
-      const request = meant === undefined ? '' : ` (did you mean --${meant.name}?)`;
-      return { kind: 'unreadable', problem: `flag provided but not defined: -${name}${request}` };
+      const hint = meant === undefined ? '' : ` (did you mean --${meant.name}?)`;
+      return { kind: 'unreadable', problem: `flag provided but not defined: -${name}${hint}` };
     }
     let text = given ?? (isSwitch(flag) ? 'true' : undefined);
     if (text === undefined) {

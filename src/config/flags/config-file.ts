@@ -65,7 +65,7 @@ export function readConfigFile(path: string, text: string, settings: Settings): 
 /** A number of nanoseconds that is less than a millisecond. */
 const TINY = /^[1-9]\d{0,5}$/;
 
-/** Where the parser speaks of its own matters. */
+/** Clearer texts for errors that the parser describes in its own terms. */
 const CAUSES: Partial<Record<Yaml.ErrorCode, string>> = {
   BAD_ALIAS: "a value that begins with * needs quotes: '*'",
   BLOCK_AS_IMPLICIT_KEY: 'a colon and a space within a value, which then needs quotes, or a wrong indentation',
@@ -73,7 +73,7 @@ const CAUSES: Partial<Record<Yaml.ErrorCode, string>> = {
   TAB_AS_INDENT: 'a tab at the beginning: YAML takes only spaces there',
 };
 
-interface Content {
+interface ParsedFile {
   /** Scalars are their text in the file. Nothing, ~ and null are null. */
   readonly content: unknown;
   readonly repeated: readonly string[];
@@ -81,7 +81,7 @@ interface Content {
   readonly lineOf: (keys: readonly string[]) => string;
 }
 
-function parsed(path: string, given: string): Content {
+function parsed(path: string, given: string): ParsedFile {
   // YAML also accepts a single CR as a line end, which the parser does not know: a comment in the first line would hide
   // the whole file. Text copied from a web page may have a no-break space after its keys.
   const text = given.replaceAll(/\r\n?/g, '\n').replaceAll(/^(\s*[\w-]+:)\u00A0+/gm, '$1 ');

@@ -7,7 +7,7 @@
  *
  *     used      it means the same as in etcd
  *     idle      it has no effect, and nobody is worse off: if it is not set to its default, a warning gives the reason
- *     rejected   it asks for something that does not exist here and that matters: only its default is accepted
+ *     rejected  it needs something that does not exist here and that matters: only its default is accepted
  */
 
 import { closest } from '../../base/index.ts';
@@ -155,14 +155,14 @@ const CLUSTERING: readonly Flag[] = [
     'duration',
     '2s',
     'How often the discovery service is pinged.',
-    'each question has its connection',
+    'each request opens a new connection',
   ),
   idle(
     'discovery-keepalive-timeout',
     'duration',
     '6s',
     'How long to wait for its response.',
-    'each question has its connection',
+    'each request opens a new connection',
   ),
   used('discovery-insecure-transport', 'boolean', 'true', 'Speak to the discovery service without TLS.'),
   used('discovery-insecure-skip-tls-verify', 'boolean', 'false', "Do not check the discovery service's certificate."),
@@ -179,7 +179,7 @@ const CLUSTERING: readonly Flag[] = [
   used('discovery-srv', 'string', '', 'Domain whose SRV records name the members.'),
   used('discovery-srv-name', 'string', '', 'Suffix of the SRV names.'),
   used('strict-reconfig-check', 'boolean', 'true', 'Reject changes of membership that would lose the quorum.'),
-  idle('pre-vote', 'boolean', 'true', 'Ask the others before an election whether it can be won.', 'always so'),
+  idle('pre-vote', 'boolean', 'true', 'Hold a pre-vote before an election.', 'always so'),
   used('auto-compaction-retention', 'string', '0', 'How much history to keep, in the unit of the mode; 0: all.'),
   used('auto-compaction-mode', 'string', 'periodic', "'periodic' (a duration, or hours) or 'revision' (revisions)."),
   idle('v2-deprecation', 'string', 'write-only', 'State of the v2 store.', 'there is none'),
@@ -368,7 +368,7 @@ const MOVED: readonly Flag[] = TODAY.filter(({ name }) => ONCE_EXPERIMENTAL.incl
 
 export const FLAGS: ReadonlyMap<string, Flag> = new Map([...TODAY, ...MOVED, ...OLDER].map((one) => [one.name, one]));
 
-/** Without what people write differently: 'dataDir', 'Data_Dir', '--data-dir' and 'ETCD_DATA_DIR' are 'datadir'. */
+/** Normalizes the spelling: 'dataDir', 'Data_Dir', '--data-dir' and 'ETCD_DATA_DIR' are 'datadir'. */
 const plainName = (name: string): string =>
   name
     .toLowerCase()
@@ -380,7 +380,7 @@ const BY_PLAIN_NAME: ReadonlyMap<string, Flag> = new Map(Array.from(FLAGS, ([nam
 /** The flag with this name, however it is written. */
 export const flagCalled = (name: string): Flag | undefined => FLAGS.get(name) ?? BY_PLAIN_NAME.get(plainName(name));
 
-/** The flag that was probably meant by a name that is none. */
+/** The flag that an unknown name probably means. */
 export const meantBy = (name: string): Flag | undefined =>
   flagCalled(name) ?? (name.length < 3 ? undefined : FLAGS.get(closest(name, FLAGS.keys()) ?? ''));
 

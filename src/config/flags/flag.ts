@@ -13,7 +13,7 @@ export interface Flag {
   readonly initial: string;
   readonly help: string;
   /** See flag-table.ts. */
-  readonly use: 'used' | 'idle' | 'refused';
+  readonly use: 'used' | 'idle' | 'rejected';
   /** Why it is idle or rejected. */
   readonly reason?: string;
   /** The accepted values, if they are limited. */
@@ -44,9 +44,9 @@ export const idle = (name: string, type: FlagType, initial: string, help: string
   reason,
 });
 
-export const refused = (name: string, type: FlagType, initial: string, help: string, reason: string): Flag => ({
+export const rejected = (name: string, type: FlagType, initial: string, help: string, reason: string): Flag => ({
   ...idle(name, type, initial, help, reason),
-  use: 'refused',
+  use: 'rejected',
 });
 
 /** '5s' for 5000 milliseconds, '8GiB' for bytes, a mapping for 'name=url,name=url' or for JSON. */

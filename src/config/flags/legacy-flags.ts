@@ -3,7 +3,7 @@
  * (--experimental-max-learners to --max-learners); both names are accepted.
  */
 
-import { type Flag, idle, refused, used } from './flag.ts';
+import { type Flag, idle, rejected, used } from './flag.ts';
 
 /** Current flags that once began with '--experimental-'. */
 export const ONCE_EXPERIMENTAL: readonly string[] = [
@@ -53,7 +53,7 @@ const FORGOTTEN: readonly Flag[] = [
 export const OLDER: readonly Flag[] = [
   used('debug', 'boolean', 'false', 'Log at the level debug.'),
   idle('experimental-initial-corrupt-check', 'boolean', 'false', 'Check the store at the start.', 'always so'),
-  idle('experimental-enable-lease-checkpoint', 'boolean', 'false', 'Keep what is left of leases.', 'always so'),
+  idle('experimental-enable-lease-checkpoint', 'boolean', 'false', 'Checkpoint the remaining TTLs of leases.', 'always so'),
   idle('experimental-enable-lease-checkpoint-persist', 'boolean', 'false', 'The same on disk.', 'always so'),
   idle(
     'experimental-compact-hash-check-enabled',
@@ -77,11 +77,11 @@ export const OLDER: readonly Flag[] = [
     'they copy nothing',
   ),
   idle('log-package-levels', 'string', '', 'Levels by package.', 'use --log-level'),
-  refused('enable-v2', 'boolean', 'false', 'Serve the v2 API.', NO_V2),
-  refused('experimental-enable-v2v3', 'string', '', 'Serve the v2 API from the v3 store.', NO_V2),
-  refused('discovery', 'string', '', 'URL of a v2 discovery service.', 'use --discovery-endpoints'),
+  rejected('enable-v2', 'boolean', 'false', 'Serve the v2 API.', NO_V2),
+  rejected('experimental-enable-v2v3', 'string', '', 'Serve the v2 API from the v3 store.', NO_V2),
+  rejected('discovery', 'string', '', 'URL of a v2 discovery service.', 'use --discovery-endpoints'),
   idle('discovery-proxy', 'string', '', 'HTTP proxy to the v2 discovery service.', 'there is no v2 discovery'),
-  refused('proxy', 'string', 'off', 'Be a proxy of the v2 API.', NO_PROXY),
+  rejected('proxy', 'string', 'off', 'Be a proxy of the v2 API.', NO_PROXY),
   idle('proxy-failure-wait', 'unsigned', '5000', 'Of the v2 proxy.', NO_PROXY),
   idle('proxy-refresh-interval', 'unsigned', '30000', 'Of the v2 proxy.', NO_PROXY),
   idle('proxy-dial-timeout', 'unsigned', '1000', 'Of the v2 proxy.', NO_PROXY),

@@ -22,7 +22,7 @@ export interface FailpointPowers {
   /** Ends the process as a crash would. */
   readonly die: (code: number) => void;
   /** Blocks the thread. */
-  readonly holdThread: (ms: number) => void;
+  readonly blockThread: (ms: number) => void;
   readonly chance: () => number;
 }
 
@@ -36,7 +36,7 @@ export const PROCESS_POWERS: FailpointPowers = {
     process.removeAllListeners('exit');
     process.exit(code);
   },
-  holdThread: (ms) => {
+  blockThread: (ms) => {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
   },
   chance: () => Math.random(),
@@ -89,7 +89,7 @@ export class ArmedFailpoints implements Failpoints {
     const action = this.#armed.get(name)?.next();
     if (action === undefined) return undefined;
     if (action.kind !== 'sleep') return this.#carryOut(name, action);
-    this.#powers.holdThread(action.ms);
+    this.#powers.blockThread(action.ms);
     return undefined;
   }
 
@@ -111,7 +111,7 @@ export class ArmedFailpoints implements Failpoints {
         this.#logger.warn('failpoint print', { failpoint: name, text: action.text });
         return undefined;
       case 'break':
-        // oxlint-disable-next-line no-debugger -- what the term asks for: it stops where a debugger is attached
+        // oxlint-disable-next-line no-debugger -- the term `break` stops where a debugger is attached
         debugger;
         return undefined;
       case 'panic':

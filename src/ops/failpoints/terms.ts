@@ -61,13 +61,13 @@ export class Terms {
 
   /** The action for this time; undefined if there is none. */
   next(): Action | undefined {
-    const term = this.#terms.find((each) => this.#isWilling(each));
+    const term = this.#terms.find((each) => this.#applies(each));
     if (term === undefined) return undefined;
     this.#count++;
     return term.action;
   }
 
-  #isWilling(term: Term): boolean {
+  #applies(term: Term): boolean {
     if (term.left === 0 || (term.probability < 1 && this.#chance() >= term.probability)) return false;
     term.left--;
     return true;

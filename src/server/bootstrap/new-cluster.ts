@@ -25,7 +25,7 @@ export interface PeerAccess {
   /** For calls to the other members. */
   readonly openChannel: OpenChannel;
   readonly logger: Logger;
-  /** Waits a moment before the others are asked again. Rejects if the server ends meanwhile. */
+  /** Waits a moment before the next attempt. Rejects if the server ends meanwhile. */
   readonly pause: () => Promise<void>;
 }
 

@@ -17,7 +17,7 @@ import { readCredential } from '../../tls/index.ts';
 import type { OwnMember } from './srv-records.ts';
 
 /** Pause between two polls of the registry. */
-const LOOK_MS = 1000;
+const POLL_MS = 1000;
 
 /** Waiting does not help against these. */
 const REJECTIONS: ReadonlySet<ClientError['code']> = new Set(['authFailed', 'permissionDenied', 'userEmpty']);
@@ -46,7 +46,7 @@ export async function membersInRegistry(options: RegistryOptions): Promise<reado
   for (;;) {
     let state: string;
     try {
-      const found = await registry.look();
+      const found = await registry.poll();
       if (found.members !== undefined) return found.members;
       state = `${found.present} of ${found.size} members have come`;
     } catch (error) {
@@ -59,7 +59,7 @@ export async function membersInRegistry(options: RegistryOptions): Promise<reado
     if (state !== said)
       logger.warn('waiting for the members of the cluster', { state, endpoints: discovery.endpoints });
     said = state;
-    await pause(clock, LOOK_MS);
+    await pause(clock, POLL_MS);
   }
 }
 
@@ -68,7 +68,7 @@ function clientTls({ verifies, ...files }: DiscoveryTls): ClientTls {
   return { ca: ca?.join('\n'), cert, key, verifies };
 }
 
-type Found =
+type RegistryState =
   | { readonly members: readonly InitialMember[] }
   | { readonly members?: undefined; readonly present: number; readonly size: number };
 
@@ -86,7 +86,7 @@ class Registry {
   }
 
   /** Registers this member if there is space. Returns the members. */
-  async look(): Promise<Found> {
+  async poll(): Promise<RegistryState> {
     const size = await this.#size();
     let all = await this.#registered();
     if (!all.has(this.#ownKey) && all.size < size) {

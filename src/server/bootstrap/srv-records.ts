@@ -66,7 +66,7 @@ export async function membersInDns(
   });
 }
 
-/** 'http 10.0.0.1 2380', for each address of the host; and one with its name, which needs no response. */
+/** 'http 10.0.0.1 2380', for each address of the host; and one with its name, which needs no lookup. */
 async function hostPortsOf(url: string, resolver: Resolver): Promise<readonly string[]> {
   const { protocol, hostname, port } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, '');

@@ -1,6 +1,6 @@
 /**
  * Replaces the corrupt or missing store of a cluster member by the state of another member. The member's log must be
- * intact, because it has what the member has promised. A single member has nobody to ask, and reports the corruption.
+ * intact, because it has what the member has promised. A single member has no peer to copy from, and reports the corruption.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,7 +15,7 @@ import { BackendCorruptError, type DataDirectoryOptions, replaceStore } from '..
 import type { ShutdownReason } from '../shutdown-reason.ts';
 import { urlsOfOthers } from './new-cluster.ts';
 
-/** Pause between two rounds of asking all members. */
+/** Pause between two rounds of requests to all members. */
 const RETRY_MS = 1000;
 
 /** The list of the members is in the corrupt store, so only the flags name them. */
@@ -42,8 +42,8 @@ export async function startRebuilding<T>(start: () => Promise<T>, options: Rebui
     return await start();
   } catch (error) {
     const others = urlsOfOthers(config);
-    const isDoubtful = error instanceof BackendCorruptError || error instanceof StoreCorruptError;
-    if (!isDoubtful) throw error;
+    const isCorrupt = error instanceof BackendCorruptError || error instanceof StoreCorruptError;
+    if (!isCorrupt) throw error;
     if (others.length === 0) {
       error.message = `${error.message.replace(/\.$/, '')}. ${NO_PEERS_REMEDY}`;
       throw error;

@@ -61,7 +61,7 @@ export async function serveRoutes(config: ServerConfig, http: HttpServerOptions,
           ...entrance,
           grpc: (socket) => socket.destroy(),
           http: (socket) => server.accept(socket),
-          onRejected: tls?.refused('client'),
+          onRejected: tls?.onRejected('client'),
         });
         await port.listenAt(address);
         ports.push(port);

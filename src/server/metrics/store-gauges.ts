@@ -40,7 +40,7 @@ export const NOTHING_YET: Live = {
   pendingEvents: 0,
 };
 
-/** The rest is as if nothing had happened yet. */
+/** Other fields have their initial values. */
 export function storeGauges(
   { counters, currentRevision, compactRevision, keys }: Store,
   { gauges }: WatchableStore,

@@ -14,7 +14,6 @@ export interface ClientAuth {
   readonly jwt: JwtTokens | undefined;
 }
 
-/** Rejects if a key is unusable, and says why. */
 export function clientAuth(
   { auth: config, usesCertificates }: ServerConfig,
   node: Node,

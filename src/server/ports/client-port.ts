@@ -60,7 +60,7 @@ export async function openClientPort(options: OpenPortOptions): Promise<ClientPo
     },
     servesHttp2: !hasHttpAddresses,
     connectionsMax: connectionsMax(),
-    onRejected: tls.refused('client'),
+    onRejected: tls.onRejected('client'),
   });
   const { reusePort } = config;
   const policyOf = (url: MemberUrl): TlsPolicy | undefined => tls.policyOf('client', url);

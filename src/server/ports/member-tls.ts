@@ -18,13 +18,13 @@ import {
   type TlsPolicy,
 } from '../../tls/index.ts';
 
-type Side = PortTlsConfig['side'];
+type PortSide = PortTlsConfig['side'];
 
 export interface MemberTls {
   /** The TLS policy for connections at this URL; undefined without TLS. */
-  policyOf(side: Side, url: MemberUrl): TlsPolicy | undefined;
+  policyOf(side: PortSide, url: MemberUrl): TlsPolicy | undefined;
   /** Logs rejected connections; the same problem of the same client only once in a while. */
-  refused(side: Side): OnRejected;
+  onRejected(side: PortSide): OnRejected;
   /** For calls to other members. */
   readonly openChannel: OpenChannel;
   /** Until when the certificates and revocation lists are good, each once. */
@@ -53,7 +53,7 @@ export async function memberTls(options: MemberTlsOptions): Promise<MemberTls> {
   const logThrottle = new LogThrottle(clock);
   return {
     policyOf: (side, url) => (isSecure(url) ? policies[side]?.policy : undefined),
-    refused:
+    onRejected:
       (endpoint) =>
       ({ address, error }) => {
         // Without the port, which changes with each connection.
@@ -97,7 +97,7 @@ async function policy(options: MemberTlsOptions, port: PortTlsConfig): Promise<P
 }
 
 /** The hosts of the addresses with TLS. */
-function hostsOf(config: ServerConfig, side: Side): string[] {
+function hostsOf(config: ServerConfig, side: PortSide): string[] {
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = config;
   const urls = side === 'peer' ? listenPeerUrls : [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls];
   // A Unix socket has no host. Its clients expect this machine's.
@@ -106,7 +106,7 @@ function hostsOf(config: ServerConfig, side: Side): string[] {
 
 async function makeOwn(
   { config, clock, logger }: MemberTlsOptions,
-  side: Side,
+  side: PortSide,
   hosts: readonly string[],
 ): Promise<CredentialFiles> {
   const directory = join(config.dataDirectory, 'fixtures', side);

@@ -98,7 +98,7 @@ export async function listenForPeers(
       routes: new Map([['/version', getOnly(version)]]),
       onError: (path, error) => logger.error('answering an HTTP request failed', { path, error }),
     },
-    onRejected: tls.refused('peer'),
+    onRejected: tls.onRejected('peer'),
   });
   const close = (): Promise<void> => port.close(CLOSE_GRACE_MS);
   try {
