@@ -2,8 +2,8 @@
  * A CA for short-lived clusters: local ones, chaos runs, tests. It keeps its key in memory, and
  * issues certificates and revocation lists.
  *
- *     authority.issue({ commonName: 'n1', hosts: ['127.0.0.1', 'localhost'] })    -> { cert, key }, in PEM form
- *     authority.revoke([cert])                                                    -> a revocation list
+ *     ca.issue({ commonName: 'n1', hosts: ['127.0.0.1', 'localhost'] })    -> { cert, key }, in PEM form
+ *     ca.revoke([cert])                                                    -> a revocation list
  */
 
 import { generateKeyPair, randomBytes, X509Certificate } from 'node:crypto';

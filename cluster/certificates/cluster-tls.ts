@@ -18,8 +18,8 @@ export interface ClusterTls {
 /** Writes new files below the directory. They are valid for a day. `hosts` are the members' hosts. */
 export async function makeClusterTls(directory: string, hosts: readonly string[]): Promise<ClusterTls> {
   const authority = await Authority.make('local cluster');
-  const member = await authority.issue({ commonName: 'member', hosts, ownKey: true });
-  const client = await authority.issue({ commonName: 'root', ownKey: true });
+  const member = await ca.issue({ commonName: 'member', hosts, ownKey: true });
+  const client = await ca.issue({ commonName: 'root', ownKey: true });
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const files = {
     'ca.pem': authority.cert,

@@ -126,9 +126,9 @@ export class Chaos {
       await replicas.rest();
       await workload.stop();
       const seconds = (performance.now() - this.#startedAt) / 1000;
-      this.#note('clients have stopped; watchers are told the rest');
+      this.#note('clients have stopped; waiting for the watchers to catch up');
       const checks = [
-        check('no member ended by itself', this.#options.size, this.#deaths),
+        check('no member exited unexpectedly', this.#options.size, this.#deaths),
         ...(await settleAndCheck(cluster, client, workload, first)),
       ];
       await observer.stop();

@@ -58,7 +58,7 @@ export class Observer {
   }
 
   #see({ leader, term, members }: ClusterView): void {
-    const text = leader === undefined ? 'nobody leads' : `${leader} leads in term ${term}`;
+    const text = leader === undefined ? 'no leader' : `${leader} leads in term ${term}`;
     if (text !== this.#logged) {
       this.#logged = text;
       if (leader !== undefined) this.#leaders++;

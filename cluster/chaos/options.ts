@@ -44,7 +44,7 @@ export const USAGE = `npm run chaos -- [flags]
   --members N       3 or more (3)
   --replicas N      replicas in front of them, every other with --prefix, killed now and then (0; not with --tls)
   --port N          ports from N on, two a member (24700)
-  --without-progress  watchers send no progress requests (etcd before 3.4.25 answers them too early)
+  --without-progress  watchers send no progress requests (etcd before 3.4.25 responds too early)
   --tls             mutual TLS on both ports of every member
   --failpoints      also crash and delay members at their failpoints (the server needs gofail's)
   --repair          members run with --auto-rejoin and lose disks; no operator changes the membership

@@ -57,7 +57,7 @@ function summary(results: Results): string {
   return [
     `${results.seconds.toFixed(0)} s with ${results.faults} faults and ${results.leaders} leaders, ${results.snapshots} members brought back by a snapshot; server: ${results.server}.`,
     `Longest time without an acknowledged write: ${(longestStall.ms / 1000).toFixed(2)} s, from ${clock(longestStall.fromMs)}.`,
-    `${results.watchers} watchers were told ${results.eventsDelivered} revisions; ${results.streamsLost} streams were lost and resumed, ` +
+    `${results.watchers} watchers received ${results.eventsDelivered} revisions; ${results.streamsLost} streams were lost and resumed, ` +
       `${results.compactionGaps} compactions overtook a watcher.`,
     `At most ${peaks.slowWatchers} watchers of a member were slow and ${peaks.pendingEvents} events pending. ` +
       `This process took ${Math.round(results.memoryBytesMax / 2 ** 20)} MiB.`,

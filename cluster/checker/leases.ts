@@ -6,7 +6,7 @@
  *
  *     sent      granted   kept alive      kept alive (no response)
  *     must live |---TTL---|--------TTL--------|
- *     heard                           "a deleted": too early      "a deleted": correct
+ *     received                        "a deleted": too early      "a deleted": correct
  */
 
 import { Findings } from '../report/index.ts';
@@ -43,5 +43,5 @@ export function checkLeases(lives: readonly LeaseLife[], log: RevisionLog, left:
     }
     if (left.has(id)) findings.add(`lease ${id} is there, and nobody keeps it alive`);
   }
-  return check('no lease ends before its time, and every one in the end', lives.length, findings);
+  return check('no lease expires early, and every lease expires', lives.length, findings);
 }

@@ -32,7 +32,7 @@ export function checkReads(operations: readonly Operation[], log: RevisionLog): 
     const saw = operation.kind === 'delete' ? undefined : operation.seen;
     if (there !== saw) findings.add(`a ${kind} of ${key} at revision ${revision} saw ${saw}, where there is ${there}`);
   }
-  return check('every answer is of its revision, and no older than it may be', count, findings);
+  return check('every response matches its revision, and none is stale', count, findings);
 }
 
 /** Whether the response has the key's value at its revision. That of a successful swap or delete has not. */

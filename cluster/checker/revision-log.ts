@@ -42,7 +42,7 @@ export class RevisionLog {
     if (known !== undefined) {
       if (markOf(known) !== markOf(events)) {
         this.disagreements.add(
-          `${watcher} was told of ${text(events)} at revision ${revision}, others of ${text(known)}`,
+          `${watcher} received ${text(events)} at revision ${revision}, others ${text(known)}`,
         );
       }
       return;

@@ -12,7 +12,7 @@ export function checkStore(store: ReadonlyMap<string, string>, log: RevisionLog,
     const held = store.get(key);
     if (held !== wanted) findings.add(`the store has ${held} at ${key}, the history ${wanted}`);
   }
-  return check('the store is what the history made of it', store.size, findings);
+  return check('the store matches the history', store.size, findings);
 }
 
 /** `hashes`: of each member's whole store at one revision; what went wrong, where there is none. */
@@ -22,5 +22,5 @@ export function checkHashes(hashes: ReadonlyMap<string, number | string>): Check
   for (const [name, hash] of hashes) {
     if (hash !== first) findings.add(`the hash of ${name} is ${hash}, that of another member ${first}`);
   }
-  return check('all members hold the same', hashes.size, findings);
+  return check('all members have the same hash', hashes.size, findings);
 }

@@ -33,7 +33,7 @@ export function checkWatches(
     findings.addAll(own, notified.name);
     count += notified.revisions.length;
   }
-  return check('no watcher was told too little, too much or out of order', count, findings);
+  return check('every watcher received its events once and in order', count, findings);
 }
 
 function checkOrder(notified: WatcherHistory, log: RevisionLog, through: number, findings: Findings): void {
@@ -44,7 +44,7 @@ function checkOrder(notified: WatcherHistory, log: RevisionLog, through: number,
     const before = notified.revisions[at - 1] ?? 0;
     const how =
       revision === before ? 'twice' : revision !== undefined && revision < before ? 'out of order' : 'wrongly';
-    findings.add(`was told of revision ${revision} ${how}`);
+    findings.add(`received revision ${revision} ${how}`);
     at++;
   };
   for (let revision = notified.from; revision <= through; revision++) {
@@ -53,8 +53,8 @@ function checkOrder(notified: WatcherHistory, log: RevisionLog, through: number,
     const events = (log.at(revision) ?? []).filter((event) => concerns(notified, event));
     if (events.length === 0) continue;
     while ((notified.revisions[at] ?? Infinity) < revision) surplus();
-    if (notified.revisions[at] !== revision) findings.add(`was never told of revision ${revision}`);
-    else if (notified.marks[at++] !== markOf(events)) findings.add(`was told of other events at revision ${revision}`);
+    if (notified.revisions[at] !== revision) findings.add(`never received revision ${revision}`);
+    else if (notified.marks[at++] !== markOf(events)) findings.add(`received other events at revision ${revision}`);
   }
   while (at < notified.revisions.length) surplus();
 }
@@ -66,7 +66,7 @@ export function concerns(notified: Pick<WatcherHistory, 'prefix' | 'without'>, {
 function checkGaps(notified: WatcherHistory, compactedThrough: number, findings: Findings): void {
   for (const { from, to } of notified.gaps) {
     if (to <= from) findings.add(`was cancelled at ${from} for a compaction at ${to}, which does not concern it`);
-    if (to > compactedThrough) findings.add(`was cancelled for a compaction at ${to}, which nobody asked for`);
+    if (to > compactedThrough) findings.add(`was cancelled for a compaction at ${to}, which was never requested`);
   }
 }
 
@@ -79,7 +79,7 @@ function checkProgress(notified: WatcherHistory, findings: Findings): void {
     if (revision < reached) findings.add(`got progress to revision ${revision} after an event of revision ${reached}`);
     const next = notified.revisions[after];
     if (next !== undefined && next <= revision) {
-      findings.add(`was told that all up to revision ${revision} had come, and then of revision ${next}`);
+      findings.add(`got progress to revision ${revision}, and then an event of revision ${next}`);
     }
   }
 }
@@ -90,6 +90,6 @@ function checkPrevious(notified: WatcherHistory, log: RevisionLog, compactedThro
     const before = log.stateOf(key, revision - 1);
     const wanted = before?.value === undefined ? 0 : before.revision;
     if (previous === wanted || (previous === 0 && revision <= compactedThrough)) continue;
-    findings.add(`was told that before revision ${revision} ${key} was of revision ${previous}, not ${wanted}`);
+    findings.add(`received ${key} at revision ${revision} with the previous revision ${previous}, not ${wanted}`);
   }
 }

@@ -13,13 +13,13 @@ import { type RevisionLog, text } from './revision-log.ts';
 export function checkLog(log: RevisionLog, first: number): Check {
   const findings = new Findings();
   for (let revision = first + 1; revision <= log.last; revision++) {
-    if (log.at(revision) === undefined) findings.add(`nobody was told of revision ${revision}`);
+    if (log.at(revision) === undefined) findings.add(`no watcher received revision ${revision}`);
   }
   findings.addAll(log.disagreements, 'the watchers disagree');
   return check('the history has no gap and is the same on all members', log.last - first, findings);
 }
 
-/** `operations` has all operations, each pair once. The end of a lease deletes its keys, too. */
+/** `operations` has all operations, each two-key transaction once. The end of a lease deletes its keys, too. */
 export function checkWrites(
   operations: Iterable<Operation>,
   log: RevisionLog,
@@ -46,7 +46,7 @@ export function checkWrites(
   }
   for (const [value, at] of revisionsByValue) checkFate(value, at, tracker.get(value), findings);
   checkDeletes(log, deletes, findings);
-  return check('no acknowledged write is lost, no refused one is there', count, findings);
+  return check('no acknowledged write is lost, no rejected one is stored', count, findings);
 }
 
 function checkThere(write: Write, log: RevisionLog, findings: Findings): void {
@@ -85,7 +85,7 @@ function revisionsByValueOf(log: RevisionLog): ReadonlyMap<string, readonly numb
 function checkFate(value: string, at: readonly number[], write: Write | undefined, findings: Findings): void {
   const where = `revision ${at.join(' and ')}`;
   if (write === undefined) findings.add(`${value} was put at ${where} by nobody`);
-  else if (write.outcome === 'failed') findings.add(`${value} was refused, and is there at ${where}`);
+  else if (write.outcome === 'failed') findings.add(`${value} was rejected, but is stored at ${where}`);
   else if (write.kind === 'swap' && write.outcome === 'ok' && !write.swapped) {
     findings.add(`${value} was not to be swapped in, and is there at ${where}`);
   } else if (at.length > 1) findings.add(`${value} was put once, and is there at ${where}`);
@@ -105,7 +105,7 @@ function checkDeletes(
   }
 }
 
-/** A pair without an acknowledgement is there whole or not at all. */
+/** A two-key transaction without an acknowledgement is stored completely or not at all. */
 export function checkPairs(operations: Iterable<Operation>, log: RevisionLog): Check {
   const findings = new Findings();
   const pairs = new Map<string, string>();
@@ -118,5 +118,5 @@ export function checkPairs(operations: Iterable<Operation>, log: RevisionLog): C
       findings.add(`revision ${revision} has ${text(events)}, of a transaction of ${whole}`);
     }
   }
-  return check('transactions are there whole or not at all', pairs.size, findings);
+  return check('transactions are atomic', pairs.size, findings);
 }

@@ -57,7 +57,7 @@ export function checkDigests(watchers: readonly Watcher[], history: History): Ch
   for (const watcher of watchers) {
     const expected = history.expected.get(watcher)?.text;
     const notified = watcher.replay.digest.text;
-    if (notified !== expected) findings.add(`${watcher.plan.name}: was told ${notified}, history has ${expected}`);
+    if (notified !== expected) findings.add(`${watcher.plan.name}: received ${notified}, history has ${expected}`);
   }
   return { name: 'no event lost, doubled or out of order', count: watchers.length, findings };
 }

@@ -292,7 +292,7 @@ export class Demo {
     const writing = this.#steps
       .filter(({ name }) => !name.startsWith('survey'))
       .reduce((sum, { seconds }) => sum + seconds, 0);
-    steps.push(['events told, in all', grouped(delivered), writing.toFixed(2), grouped(delivered / writing)]);
+    steps.push(['events delivered, in all', grouped(delivered), writing.toFixed(2), grouped(delivered / writing)]);
     this.#output.write(`\n${table(['step', 'count', 'seconds', 'per second'], steps)}\n\n`);
     const results = checks.map(({ name, count, findings }) => [
       name,
@@ -305,7 +305,7 @@ export class Demo {
     }
     const kept = watchers.reduce((sum, { replay }) => sum + replay.size, 0);
     this.#output.write(
-      `\n${grouped(this.#ledger.unknown)} writes were unanswered at the kill; ${grouped(this.#ledger.unknownSeen)} of them had happened. ` +
+      `\n${grouped(this.#ledger.unknown)} writes had no response at the kill; ${grouped(this.#ledger.unknownSeen)} of them had happened. ` +
         `${grouped(kept)} keys in ${grouped(watchers.length)} replays, ${Math.round(process.memoryUsage().rss / 2 ** 20)} MiB here.\n`,
     );
     for (const { atMostSeconds, above, all } of this.#delays) {

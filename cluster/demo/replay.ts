@@ -61,10 +61,10 @@ export class Replay {
     if (this.#options.filters.includes('noPut')) return;
     for (const [key, held] of store) {
       const notified = this.#held.get(key);
-      if (notified === undefined) this.findings.add(`${key} is in the store and was never told`);
+      if (notified === undefined) this.findings.add(`${key} is in the store but was never delivered`);
       else if (notified.modRevision !== held.modRevision) {
         this.findings.add(
-          `${key} is at revision ${held.modRevision} in the store and was told at ${notified.modRevision}`,
+          `${key} is at revision ${held.modRevision} in the store but was delivered at ${notified.modRevision}`,
         );
       } else if (notified.version !== held.version || notified.crc !== held.crc) {
         this.findings.add(`${key} has another value or version in the store, at the same revision ${held.modRevision}`);
@@ -73,7 +73,7 @@ export class Replay {
     if (this.#options.filters.includes('noDelete')) return;
     for (const [key, replayed] of this.#held) {
       if (!store.has(key))
-        this.findings.add(`${key} was told at revision ${replayed.modRevision} and is not in the store`);
+        this.findings.add(`${key} was delivered at revision ${replayed.modRevision} but is not in the store`);
     }
   }
 
@@ -127,10 +127,10 @@ export class Replay {
       return;
     }
     const previous = heldOf(event.previous);
-    if (before === undefined) this.findings.add(`${at}: something was there before that was never told`);
+    if (before === undefined) this.findings.add(`${at}: the previous value was never delivered`);
     else if (previous.modRevision !== before.modRevision || previous.crc !== before.crc) {
       this.findings.add(
-        `${at}: revision ${previous.modRevision} was there before, where ${before.modRevision} was told`,
+        `${at}: revision ${previous.modRevision} is the previous one, but ${before.modRevision} was delivered`,
       );
     }
   }

@@ -41,7 +41,7 @@ export async function command(cluster: LocalCluster, words: readonly string[]): 
       return `${one} is paused`;
     case 'resume':
       cluster.resume(one);
-      return `${one} goes on`;
+      return `${one} resumes`;
     case 'cut':
       cluster.cut(one, other);
       return `${one} and ${other} do not reach each other`;

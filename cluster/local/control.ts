@@ -53,7 +53,7 @@ export async function callControl(directory: string, words: readonly string[]): 
   socket.setEncoding('utf8');
   let text = '';
   for await (const part of socket) text += String(part);
-  if (text === '') throw new Error('the runner ended before it answered');
+  if (text === '') throw new Error('the runner ended before it responded');
   return JSON.parse(text) as ControlResponse;
 }
 

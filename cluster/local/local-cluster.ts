@@ -190,11 +190,11 @@ export class LocalCluster {
     member.expectEnd();
   }
 
-  /** Resolves when a member has ended by itself. Rejects if it keeps running. */
+  /** Resolves when a member has exited on its own. Rejects if it keeps running. */
   async untilRejected(name: string): Promise<void> {
     const giveUpAt = Date.now() + REJECTED_WITHIN_MS;
     while (this.member(name).state !== 'down') {
-      if (Date.now() > giveUpAt) throw new Error(`${name} goes on, though all that it had on disk is gone`);
+      if (Date.now() > giveUpAt) throw new Error(`${name} keeps running, although all that it had on disk is gone`);
       await sleep(LOOK_EVERY_MS);
     }
   }
@@ -257,7 +257,7 @@ export class LocalCluster {
     return member.name;
   }
 
-  /** Asks the cluster to add the member. Resolves to what the member needs to join. */
+  /** Adds the member to the cluster. Resolves to what the member needs to join. */
   #joining(addresses: MemberAddresses, isLearner: boolean): Promise<Joining> {
     return this.#change(async (client) => {
       const url = peerUrlOf(addresses);
@@ -327,7 +327,7 @@ export class LocalCluster {
       },
       directory: this.directory,
       joining,
-      onDeath: ({ name, logFile }, how) => this.#options.onNote?.(`${name} ended by itself ${how}, see ${logFile}`),
+      onDeath: ({ name, logFile }, how) => this.#options.onNote?.(`${name} exited unexpectedly ${how}, see ${logFile}`),
     });
     this.#members.set(number, member);
     return member;
@@ -387,7 +387,7 @@ async function remembered(directory: string): Promise<MemberList> {
   try {
     return JSON.parse(await readFile(join(directory, LIST_FILE), 'utf8')) as MemberList;
   } catch (error) {
-    if (error instanceof SyntaxError) throw new Error(`${directory}/${LIST_FILE} is damaged`, { cause: error });
+    if (error instanceof SyntaxError) throw new Error(`${directory}/${LIST_FILE} is corrupt`, { cause: error });
     return { firstPort: 0, secure: false, members: [] };
   }
 }

@@ -24,7 +24,7 @@ export interface MemberOptions {
   /** The directory above the member's data and log. */
   readonly directory: string;
   readonly joining: Joining;
-  /** Called when the process ends without having been asked to. */
+  /** Called when the process exits unexpectedly. */
   readonly onDeath: (member: Member, how: string) => void;
 }
 

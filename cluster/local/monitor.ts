@@ -31,7 +31,7 @@ export type Role =
   | 'down';
 
 /** What to do about guarded members. */
-export const LOGIN_REQUIRED = 'auth is on: say who asks, with ETCDCTL_USER=name:password';
+export const LOGIN_REQUIRED = 'auth is on: give a user with ETCDCTL_USER=name:password';
 
 export interface Gauges {
   readonly watchers: number;
@@ -100,14 +100,14 @@ export class Monitor {
       return { ...view, role: 'starting', status: undefined, gauges: undefined };
     }
     const [status, gauges] = await Promise.all([this.#status(endpoint), gaugesAt(endpoint, this.#tls)]);
-    if (status === 'refused') return { ...view, role: 'guarded', status: undefined, gauges };
+    if (status === 'rejected') return { ...view, role: 'guarded', status: undefined, gauges };
     if (status === undefined) return { ...view, role: isNew ? 'starting' : 'silent', status, gauges };
     this.#names.set(status.memberId, member.name);
     if (view.pid !== undefined) this.#heard.add(view.pid);
     return { ...view, role: roleOf(status), status, gauges };
   }
 
-  async #status(endpoint: string): Promise<MemberStatus | 'refused' | undefined> {
+  async #status(endpoint: string): Promise<MemberStatus | 'rejected' | undefined> {
     let client = this.#clients.get(endpoint);
     if (client === undefined) {
       const [tls, credentials] = [this.#tls, this.#credentials];
@@ -116,7 +116,7 @@ export class Monitor {
     }
     return client
       .status()
-      .catch((error: unknown) => (error instanceof ClientError && REJECTIONS.has(error.code) ? 'refused' : undefined));
+      .catch((error: unknown) => (error instanceof ClientError && REJECTIONS.has(error.code) ? 'rejected' : undefined));
   }
 }
 

@@ -45,7 +45,7 @@ export class PeerLinks {
   /** The link of one direction. Throws on systems without links. */
   between(from: string, to: string): Link {
     if (!CAN_FIND_SOCKET_OWNERS)
-      throw new Error('links between members need Linux, whose /proc tells who opened a connection');
+      throw new Error('links between members need Linux, whose /proc shows who opened a connection');
     return this.#link(from, to);
   }
 

@@ -27,7 +27,7 @@ export async function loseDisk(cluster: Cluster, name: string, state: 'new' | 'e
   await emptyWhileOthersLag(cluster, name, () => cluster.startEmptied(name, state));
   await cluster.untilRejected(name);
   const replacement = await replace(cluster, name);
-  return `its disk lost, is turned away (${state}), and replaced by ${replacement}`;
+  return `its disk lost, is rejected (${state}), and replaced by ${replacement}`;
 }
 
 /** The first two rows above, and the start of the members that are still down. */

@@ -81,7 +81,7 @@ export async function inject(cluster: Victims, fault: Fault): Promise<string> {
     }
     case 'pause': {
       const name = await resolveTarget(cluster, fault.target);
-      // A member that has ended by itself cannot be paused. Its end is reported elsewhere.
+      // A member that has exited unexpectedly cannot be paused. Its end is reported elsewhere.
       if (!isRunning(cluster, name)) return `${name} is down already`;
       cluster.pause(name);
       return `pause ${named(name, fault.target)}`;
@@ -94,7 +94,7 @@ export async function inject(cluster: Victims, fault: Fault): Promise<string> {
     case 'deafen': {
       const name = await resolveTarget(cluster, fault.target);
       setLinks(cluster, name, CUT, {});
-      return `nothing reaches ${named(name, fault.target)}, which still speaks`;
+      return `nothing reaches ${named(name, fault.target)}, which can still send`;
     }
     case 'slow': {
       const { delayMs, bytesPerSecond } = fault;

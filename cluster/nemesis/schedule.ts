@@ -92,10 +92,10 @@ export function planFaults(seed: number, members: number, durationMs: number, fa
  */
 export function withRejoins(schedule: readonly Planned[], seed: number): readonly Planned[] {
   return schedule.map((planned, at): Planned => {
-    const turn = seed + at / 2;
-    const loss = LOSSES[turn % LOSSES.length];
+    const round = seed + at / 2;
+    const loss = LOSSES[round % LOSSES.length];
     if (at % 2 === 0 && at / 2 < REJOINS_MAX && loss !== undefined) {
-      return { ...planned, fault: { kind: 'rejoin', member: turn, loss } };
+      return { ...planned, fault: { kind: 'rejoin', member: round, loss } };
     }
     const needsOperator = planned.fault.kind === 'join' || planned.fault.kind === 'empty disk';
     return needsOperator ? { ...planned, fault: { kind: 'kill all' } } : planned;

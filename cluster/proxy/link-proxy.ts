@@ -31,7 +31,7 @@ export interface LinkProxyOptions {
   readonly routeOf: (opened: Socket) => Promise<Route>;
 }
 
-/** More connections are refused. During a long partition, connections collect that their openers have given up. */
+/** Further connections are rejected. During a long partition, abandoned connections accumulate. */
 const CONNECTIONS_MAX = 1000;
 
 export class LinkProxy {

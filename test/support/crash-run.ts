@@ -33,7 +33,7 @@ const CRASH_WITHIN_MS = 120_000;
 const LOOK_EVERY_MS = 20;
 const DEADLINE_MS = 1_000;
 const OPERATIONS_PER_SECOND = 300;
-const PANIC = /^(n\d) ended by itself \(exit code 2\)/;
+const PANIC = /^(n\d) exited unexpectedly \(exit code 2\)/;
 
 /** Sets a failpoint for one process only, not for the next one of the member. */
 const UNARMED = { GOFAIL_FAILPOINTS: '' };

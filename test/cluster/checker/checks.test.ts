@@ -9,7 +9,7 @@ import {
   checkWatches,
   checkWrites,
 } from '../../../cluster/checker/index.ts';
-import { del, deleted, historyOf, logOf, pair, put, read, refused, swap, unanswered, wrote } from './histories.ts';
+import { del, deleted, historyOf, logOf, pair, put, read, rejected, swap, unacknowledged, wrote } from './histories.ts';
 
 const texts = ({ findings }: Check): readonly string[] => findings.texts;
 
@@ -24,14 +24,14 @@ describe('the log', () => {
   test('a missing revision', () => {
     const log = logOf([wrote('a', '1')]);
     log.add('w', 4, [wrote('b', '2')]);
-    expect(texts(checkLog(log, 1))).toEqual(['nobody was told of revision 3']);
+    expect(texts(checkLog(log, 1))).toEqual(['no watcher received revision 3']);
   });
 
   test('members that report different events for a revision', () => {
     const log = logOf([wrote('a', '1')]);
     log.add('w', 2, [wrote('a', '9')]);
     expect(texts(checkLog(log, 1))).toEqual([
-      'the watchers disagree: w was told of put a = 9 at revision 2, others of put a = 1',
+      'the watchers disagree: w received put a = 9 at revision 2, others put a = 1',
     ]);
   });
 
@@ -83,8 +83,8 @@ describe('writes', () => {
   });
 
   test('a write that was rejected and is there', () => {
-    const operations = good.map((operation) => (operation.kind === 'put' ? refused(operation) : operation));
-    expect(texts(checkWrites(operations, log))).toEqual(['1 was refused, and is there at revision 2']);
+    const operations = good.map((operation) => (operation.kind === 'put' ? rejected(operation) : operation));
+    expect(texts(checkWrites(operations, log))).toEqual(['1 was rejected, but is stored at revision 2']);
   });
 
   test('a write that no client made', () => {
@@ -97,7 +97,7 @@ describe('writes', () => {
   });
 
   test('a write without a response may be there, or not, but not twice', () => {
-    const unknown = unanswered(put('a', '1', [0, 0]));
+    const unknown = unacknowledged(put('a', '1', [0, 0]));
     expect(texts(checkWrites([unknown], logOf([wrote('a', '1')])))).toEqual([]);
     expect(texts(checkWrites([unknown], logOf()))).toEqual([]);
     expect(texts(checkWrites([unknown], logOf([wrote('a', '1')], [wrote('a', '1')])))).toEqual([
@@ -108,13 +108,13 @@ describe('writes', () => {
   test('a delete without a response may be there, one that was never requested may not', () => {
     const twice = logOf([wrote('a', '1')], [deleted('a')]);
     const first = put('a', '1', [0, 1], 2);
-    expect(texts(checkWrites([first, unanswered(del('a', false, [2, 2]))], twice))).toEqual([]);
+    expect(texts(checkWrites([first, unacknowledged(del('a', false, [2, 2]))], twice))).toEqual([]);
     expect(texts(checkWrites([first], twice))).toEqual(['a was deleted 0 times, perhaps 0; there are 1']);
   });
 
   test('a part of a transaction without a response', () => {
     const half = logOf([wrote('a', '2')], [wrote('b', '2')]);
-    expect(texts(checkPairs([unanswered(pair('a', 'b', '2', [0, 0]))], half))).toEqual([
+    expect(texts(checkPairs([unacknowledged(pair('a', 'b', '2', [0, 0]))], half))).toEqual([
       'revision 2 has put a = 2, of a transaction of put a = 2, put b = 2',
       'revision 3 has put b = 2, of a transaction of put a = 2, put b = 2',
     ]);
@@ -181,44 +181,44 @@ describe('watches', () => {
   });
 
   test('an event that is lost: in the middle, at the end, all', () => {
-    expect(judged(historyOf(log, [2, 4, 5]))).toEqual(['w: was never told of revision 3']);
-    expect(judged(historyOf(log, [2, 3, 4]))).toEqual(['w: was never told of revision 5']);
+    expect(judged(historyOf(log, [2, 4, 5]))).toEqual(['w: never received revision 3']);
+    expect(judged(historyOf(log, [2, 3, 4]))).toEqual(['w: never received revision 5']);
     expect(judged(historyOf(log, []))).toHaveLength(4);
   });
 
   test('an event that is doubled', () => {
-    expect(judged(historyOf(log, [2, 3, 3, 4, 5]))).toEqual(['w: was told of revision 3 twice']);
-    expect(judged(historyOf(log, [2, 3, 4, 5, 5]))).toEqual(['w: was told of revision 5 twice']);
+    expect(judged(historyOf(log, [2, 3, 3, 4, 5]))).toEqual(['w: received revision 3 twice']);
+    expect(judged(historyOf(log, [2, 3, 4, 5, 5]))).toEqual(['w: received revision 5 twice']);
   });
 
   test('events out of order', () => {
     expect(judged(historyOf(log, [2, 4, 3, 5]))).toEqual([
-      'w: was never told of revision 3',
-      'w: was told of revision 3 out of order',
+      'w: never received revision 3',
+      'w: received revision 3 out of order',
     ]);
   });
 
   test('an event outside of its range', () => {
-    expect(judged(historyOf(log, [2, 3, 4, 5], { prefix: 'a' }))).toEqual(['w: was told of revision 3 wrongly']);
+    expect(judged(historyOf(log, [2, 3, 4, 5], { prefix: 'a' }))).toEqual(['w: received revision 3 wrongly']);
   });
 
   test('an incomplete revision', () => {
     const part = historyOf(log, [2, 3, 4, 5]);
     const other = historyOf(log, [4], { prefix: 'a' });
     const marks = part.marks.with(2, other.marks[0] ?? 0);
-    expect(judged({ ...part, marks })).toEqual(['w: was told of other events at revision 4']);
+    expect(judged({ ...part, marks })).toEqual(['w: received other events at revision 4']);
   });
 
   test('gaps by a requested compaction, and others', () => {
     const gapped = historyOf(log, [2, 4, 5], { gaps: [{ from: 3, to: 4 }] });
     expect(texts(checkWatches([gapped], log, 5, 4))).toEqual([]);
     expect(texts(checkWatches([gapped], log, 5, 3))).toEqual([
-      'w: was cancelled for a compaction at 4, which nobody asked for',
+      'w: was cancelled for a compaction at 4, which was never requested',
     ]);
     const needless = historyOf(log, [2, 3, 4, 5], { gaps: [{ from: 4, to: 3 }] });
     expect(texts(checkWatches([needless], log, 5, 4))).toHaveLength(1);
     const more = historyOf(log, [2, 5], { gaps: [{ from: 3, to: 4 }] });
-    expect(texts(checkWatches([more], log, 5, 4))).toEqual(['w: was never told of revision 4']);
+    expect(texts(checkWatches([more], log, 5, 4))).toEqual(['w: never received revision 4']);
     const twice = historyOf(log, [5], {
       gaps: [
         { from: 2, to: 3 },
@@ -235,7 +235,7 @@ describe('watches', () => {
     expect(judged(watcherWith(4, 9))).toEqual([]);
     expect(judged(watcherWith(3, 3))).toEqual(['w: got progress to revision 3 after an event of revision 4']);
     expect(judged(watcherWith(2, 4))).toEqual([
-      'w: was told that all up to revision 4 had come, and then of revision 4',
+      'w: got progress to revision 4, and then an event of revision 4',
     ]);
   });
 
@@ -247,7 +247,7 @@ describe('watches', () => {
     const watcherWith = (previous: number): ReturnType<typeof historyOf> =>
       historyOf(log, [2, 3, 4, 5], { previous: [{ revision: 4, key: 'a', previous }] });
     expect(judged(watcherWith(2))).toEqual([]);
-    expect(judged(watcherWith(3))).toEqual(['w: was told that before revision 4 a was of revision 3, not 2']);
+    expect(judged(watcherWith(3))).toEqual(['w: received a at revision 4 with the previous revision 3, not 2']);
     expect(judged(watcherWith(0))).toHaveLength(1);
     expect(texts(checkWatches([watcherWith(0)], log, 5, 4))).toEqual([]);
   });
@@ -271,6 +271,6 @@ describe('stores', () => {
     expect(texts(checkHashes(new Map([...equal, ['n3', 8]])))).toEqual([
       'the hash of n3 is 8, that of another member 7',
     ]);
-    expect(texts(checkHashes(new Map([...equal, ['n3', 'no answer']])))).toHaveLength(1);
+    expect(texts(checkHashes(new Map([...equal, ['n3', 'no response']])))).toHaveLength(1);
   });
 });

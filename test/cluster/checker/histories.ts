@@ -68,12 +68,12 @@ export const swap = (
 });
 
 /** The same operation without a response. */
-export function unanswered<T extends Operation>(operation: T): T {
+export function unacknowledged<T extends Operation>(operation: T): T {
   return { ...operation, outcome: 'unknown', completedAt: Infinity, revision: 0 };
 }
 
 /** It was rejected. */
-export function refused<T extends Operation>(operation: T): T {
+export function rejected<T extends Operation>(operation: T): T {
   return { ...operation, outcome: 'failed', completedAt: Infinity, revision: 0 };
 }
 

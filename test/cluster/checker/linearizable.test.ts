@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkLinearizable, type Operation } from '../../../cluster/checker/index.ts';
 import { type Interval, judge, type Machine } from '../../../cluster/checker/wgl.ts';
-import { del, pair, put, read, refused, swap, unanswered } from './histories.ts';
+import { del, pair, put, read, rejected, swap, unacknowledged } from './histories.ts';
 
 const verdict = (...operations: readonly Operation[]): number =>
   checkLinearizable(new Map([['k', operations]])).findings.count;
@@ -19,36 +19,36 @@ describe('histories that are linearizable', () => {
     'a read of what is not there': [read('k', undefined, [0, 1]), put('k', 'a', [2, 3])],
     'a read beside a put sees it': [put('k', 'a', [0, 10]), read('k', 'a', [1, 2])],
     'a read beside a put does not see it yet': [put('k', 'a', [0, 10]), read('k', undefined, [1, 2])],
-    'two puts beside each other, in the order that a read tells': [
+    'two puts beside each other, in the order that a read shows': [
       put('k', 'a', [0, 10]),
       put('k', 'b', [1, 9]),
       read('k', 'a', [11, 12]),
     ],
-    'an unanswered put that takes effect late': [
-      unanswered(put('k', 'a', [0, 0])),
+    'an unacknowledged put that takes effect late': [
+      unacknowledged(put('k', 'a', [0, 0])),
       put('k', 'b', [1, 2]),
       read('k', 'b', [3, 4]),
       read('k', 'a', [5, 6]),
     ],
-    'an unanswered put that never takes effect': [unanswered(put('k', 'a', [0, 0])), read('k', undefined, [1, 2])],
-    'an unanswered put that only a delete has felt': [
-      unanswered(put('k', 'a', [0, 0])),
+    'an unacknowledged put that never takes effect': [unacknowledged(put('k', 'a', [0, 0])), read('k', undefined, [1, 2])],
+    'an unacknowledged put that only a delete has felt': [
+      unacknowledged(put('k', 'a', [0, 0])),
       del('k', true, [1, 2]),
       read('k', undefined, [3, 4]),
     ],
-    'an unanswered delete': [put('k', 'a', [0, 1]), unanswered(del('k', false, [2, 2])), read('k', undefined, [3, 4])],
+    'an unacknowledged delete': [put('k', 'a', [0, 1]), unacknowledged(del('k', false, [2, 2])), read('k', undefined, [3, 4])],
     'a swap, and one that came too late': [
       put('k', 'a', [0, 1]),
       swap('k', ['a', 'b'], { swapped: true }, [2, 8]),
       swap('k', ['a', 'c'], { swapped: false, seen: 'b' }, [3, 9]),
       read('k', 'b', [10, 11]),
     ],
-    'an unanswered swap that was made': [
+    'an unacknowledged swap that was made': [
       put('k', 'a', [0, 1]),
-      unanswered(swap('k', ['a', 'b'], { swapped: false }, [2, 2])),
+      unacknowledged(swap('k', ['a', 'b'], { swapped: false }, [2, 2])),
       read('k', 'b', [3, 4]),
     ],
-    'a refused put that is not there': [refused(put('k', 'a', [0, 0])), read('k', undefined, [1, 2])],
+    'a rejected put that is not there': [rejected(put('k', 'a', [0, 0])), read('k', undefined, [1, 2])],
     'a serializable read of an old state': [
       put('k', 'a', [0, 1]),
       put('k', 'b', [2, 3]),
@@ -72,15 +72,15 @@ describe('histories that are not linearizable', () => {
       read('k', 'b', [3, 4]),
       read('k', 'a', [5, 6]),
     ],
-    'an unanswered put that is seen, then not, then again': [
-      unanswered(put('k', 'a', [0, 0])),
+    'an unacknowledged put that is seen, then not, then again': [
+      unacknowledged(put('k', 'a', [0, 0])),
       put('k', 'b', [1, 2]),
       read('k', 'a', [3, 4]),
       read('k', 'b', [5, 6]),
       read('k', 'a', [7, 8]),
     ],
-    'a put before it was asked for': [read('k', 'a', [0, 1]), put('k', 'a', [2, 3])],
-    'a refused put that is there': [refused(put('k', 'a', [0, 0])), read('k', 'a', [1, 2])],
+    'a put before it was requested': [read('k', 'a', [0, 1]), put('k', 'a', [2, 3])],
+    'a rejected put that is there': [rejected(put('k', 'a', [0, 0])), read('k', 'a', [1, 2])],
     'a delete that found nothing after a put': [put('k', 'a', [0, 1]), del('k', false, [2, 3])],
     'a delete that found something twice': [put('k', 'a', [0, 1]), del('k', true, [2, 3]), del('k', true, [4, 5])],
     'two swaps from one value': [
@@ -88,7 +88,7 @@ describe('histories that are not linearizable', () => {
       swap('k', ['a', 'b'], { swapped: true }, [2, 8]),
       swap('k', ['a', 'c'], { swapped: true }, [3, 9]),
     ],
-    'a swap that refused what was there': [
+    'a swap that failed although the value matched': [
       put('k', 'a', [0, 1]),
       swap('k', ['a', 'b'], { swapped: false, seen: 'a' }, [2, 3]),
     ],
@@ -140,11 +140,11 @@ test('the search agrees with trying every order', () => {
   const value = fc.constantFrom('a', 'b');
   const step = fc.oneof(fc.record({ write: value }), fc.record({ read: fc.oneof(value, fc.constant('')) }));
   const interval = fc
-    .record({ op: step, calledAt: fc.nat(12), lasts: fc.nat(6), answered: fc.nat(5) })
-    .map(({ op, calledAt, lasts, answered }) => ({
+    .record({ op: step, calledAt: fc.nat(12), lasts: fc.nat(6), responded: fc.nat(5) })
+    .map(({ op, calledAt, lasts, responded }) => ({
       op,
       calledAt,
-      returnedAt: answered === 0 ? Infinity : calledAt + lasts,
+      returnedAt: responded === 0 ? Infinity : calledAt + lasts,
     }));
   const counts = { yes: 0, no: 0 };
   fc.assert(

@@ -118,7 +118,7 @@ describe('planted faults are found', () => {
       'put of a at revision 4: what was there before is missing',
     ]);
     expect(findingsOf([first, second, { ...third, previous: second.kv }, ...rest], store)).toEqual([
-      'put of a at revision 4: revision 3 was there before, where 2 was told',
+      'put of a at revision 4: revision 3 is the previous one, but 2 was delivered',
     ]);
   });
 

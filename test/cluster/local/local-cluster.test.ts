@@ -88,7 +88,7 @@ test('a paused member and a stopped one are distinguished, and both come back', 
     }
   }));
 
-test('with auth on, the cluster is asked with credentials', () =>
+test('with auth on, requests to the cluster carry credentials', () =>
   withTemporaryDirectory(async (directory) => {
     const options = { command: commandOf(undefined), flags: FLAGS, directory, size: 1, firstPort: FIRST_PORT };
     const credentials = { name: 'root', password: 'the-password-of-root' };

@@ -12,8 +12,8 @@ import { present } from '../../../src/base/index.ts';
 import { withTemporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('members have the ports that local clusters of etcd have', () => {
-  const places = [1, 2, 3, 4].map((number) => addressesOf(number, { firstPort: undefined, linked: true }));
-  expect(places.map(({ clientPort, peerPort }) => [clientPort, peerPort])).toEqual([
+  const addresses = [1, 2, 3, 4].map((number) => addressesOf(number, { firstPort: undefined, linked: true }));
+  expect(addresses.map(({ clientPort, peerPort }) => [clientPort, peerPort])).toEqual([
     [2379, 2380],
     [22379, 22380],
     [32379, 32380],

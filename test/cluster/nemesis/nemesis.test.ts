@@ -33,7 +33,7 @@ class Puppets {
 
   /** It ends at once. */
   untilRejected(name: string): Promise<void> {
-    return this.#become(name, 'down', 'turn away');
+    return this.#become(name, 'down', 'reject');
   }
 
   pause(name: string): void {
@@ -108,7 +108,7 @@ const FAULTS: readonly (readonly [Fault, string, readonly string[]])[] = [
     'isolate n2, the leader',
     ['n1 -> n2 cut', 'n2 -> n1 cut', 'n2 -> n3 cut', 'n3 -> n2 cut'],
   ],
-  [{ kind: 'deafen', target: 0 }, 'nothing reaches n1, which still speaks', ['n2 -> n1 cut', 'n3 -> n1 cut']],
+  [{ kind: 'deafen', target: 0 }, 'nothing reaches n1, which can still send', ['n2 -> n1 cut', 'n3 -> n1 cut']],
   [{ kind: 'cut', one: 0, other: 2 }, 'cut n1 from n3', ['n1 -> n3 cut', 'n3 -> n1 cut']],
   [
     { kind: 'failpoint', target: 'leader', name: 'beforeCommit', terms: 'sleep(5)' },
@@ -173,9 +173,9 @@ test('a learner joins, is promoted when it has caught up, and is removed', async
 test('a member loses its disk when another one lags, and is replaced once it has ended', async () => {
   const puppets = new Puppets();
   const words = await inject(puppets, { kind: 'empty disk', target: 2, state: 'existing' });
-  expect(words).toBe('n3, its disk lost, is turned away (existing), and replaced by n4');
+  expect(words).toBe('n3, its disk lost, is rejected (existing), and replaced by n4');
   expect(puppets.deeds.join('; ')).toBe(
-    'kill n1; kill n1; kill n2; kill n3; start n1; start, emptied and existing, n3; start n2; turn away n3; remove n3; add n4',
+    'kill n1; kill n1; kill n2; kill n3; start n1; start, emptied and existing, n3; start n2; reject n3; remove n3; add n4',
   );
 });
 
@@ -188,7 +188,7 @@ test('a torment that ends early undoes its faults', async () => {
   expect(puppets.wounds).toEqual([]);
 });
 
-test('a member that ended by itself cannot be paused, and is started with the rest', async () => {
+test('a member that exited unexpectedly cannot be paused, and is started with the rest', async () => {
   const puppets = new Puppets();
   puppets.states.set('n1', 'down');
   expect(await inject(puppets, { kind: 'pause', target: 0 })).toBe('n1 is down already');

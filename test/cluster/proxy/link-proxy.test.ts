@@ -73,19 +73,19 @@ function closed(socket: Socket): Promise<void> {
 }
 
 /** Waits for event-loop iterations, each of which looks at the sockets of this process. */
-async function turns(count: number): Promise<void> {
+async function ticks(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setTimeout(resolve, 1));
 }
 
 test('bytes pass both ways, and each end reaches the other side', async () => {
   const { client, server } = await line(takePorts(1));
-  client.end('question');
+  client.end('requests');
   const behind = await server;
-  expect((await read(behind, 8)).toString()).toBe('question');
+  expect((await read(behind, 8)).toString()).toBe('requests');
   await once(behind, 'end');
-  behind.end('answer');
+  behind.end('result');
   const ends = closed(client);
-  expect((await read(client, 6)).toString()).toBe('answer');
+  expect((await read(client, 6)).toString()).toBe('result');
   await once(client, 'end');
   await ends;
   expect(client.errored).toBeNull();
@@ -106,7 +106,7 @@ test('a client that reads late gets everything and a graceful end', async () => 
   behind.resume();
   const bytes = Buffer.alloc(4_000_000, 'late');
   behind.end(bytes);
-  await turns(20);
+  await ticks(20);
   const ends = closed(client);
   expect((await read(client, bytes.length)).equals(bytes)).toBe(true);
   await ends;
@@ -125,7 +125,7 @@ test('a link that is cut holds the bytes of its direction, and gives them when i
   // The other direction passes. By then the held bytes would have arrived, too.
   behind.write('free');
   expect((await read(client, 4)).toString()).toBe('free');
-  await turns(20);
+  await ticks(20);
   expect(arrived).toBe(0);
   const got = read(behind, 4);
   forth.heal();
@@ -142,7 +142,7 @@ test('a cut link hides the end of a connection', async () => {
     gone = true;
   });
   client.resetAndDestroy();
-  await turns(20);
+  await ticks(20);
   expect(gone).toBe(false);
   forth.heal();
   await closed(behind);
@@ -157,7 +157,7 @@ test('nothing reaches the member behind over a new connection while either direc
   });
   await once(client, 'connect');
   client.write('hello');
-  await turns(20);
+  await ticks(20);
   expect(reached).toBe(false);
   back.heal();
   expect((await read(await notified, 5)).toString()).toBe('hello');

@@ -3,7 +3,7 @@ import { checkWatches, RevisionLog } from '../../../cluster/checker/index.ts';
 import { Follower, filled, nameIn, outcomeOf, PREFIX, Record, Slots } from '../../../cluster/workload/index.ts';
 import { SeededPrng, Status } from '../../../src/base/index.ts';
 import { ClientError, CompactedError, type WatchBatch, type WatchEvent } from '../../../src/client/index.ts';
-import { del, put, read, unanswered } from '../checker/histories.ts';
+import { del, put, read, unacknowledged } from '../checker/histories.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 
@@ -52,7 +52,7 @@ describe('the record', () => {
     record.add(put('a', '2', [1000, 1900], 3));
     record.add(read('a', '2', [2000, 2100], 3));
     record.add(del('a', false, [2000, 2200], 3));
-    record.add(unanswered(put('a', '3', [2000, 0])));
+    record.add(unacknowledged(put('a', '3', [2000, 0])));
     record.add(put('a', '4', [2000, 4500], 4));
     record.close(5000);
     expect(record.writesPerSecond).toEqual([2, 0, 0, 1]);
@@ -95,14 +95,14 @@ type Script = readonly (WatchBatch | Error)[];
 
 /** A stream whose watches play one script each. */
 function scripted(...scripts: readonly Script[]) {
-  const asked: (number | undefined)[] = [];
+  const requested: (number | undefined)[] = [];
   return {
-    asked,
+    requested,
     reconnections: 0,
     requestProgress: () => {},
     watch(_key: string, options: { readonly startRevision?: number | undefined }) {
-      const script = scripts[asked.length] ?? [];
-      asked.push(options.startRevision);
+      const script = scripts[requested.length] ?? [];
+      requested.push(options.startRevision);
       return {
         nextRevision: options.startRevision ?? 0,
         async *batches() {
@@ -146,7 +146,7 @@ describe('a follower', () => {
     );
     const follower = new Follower(PLAN, stream, new RevisionLog());
     await follower.follow();
-    expect(stream.asked).toEqual([2, 9]);
+    expect(stream.requested).toEqual([2, 9]);
     expect(follower.gaps).toEqual([{ from: 3, to: 9 }]);
     expect(follower.failure).toBeUndefined();
   });
@@ -155,7 +155,7 @@ describe('a follower', () => {
     const stream = scripted([{ revision: 6, events: [] }, new CompactedError(5)], []);
     const follower = new Follower(PLAN, stream, new RevisionLog());
     await follower.follow();
-    expect(stream.asked).toEqual([2, 7]);
+    expect(stream.requested).toEqual([2, 7]);
     expect([follower.gaps, follower.failure]).toEqual([[], undefined]);
   });
 
