@@ -84,7 +84,7 @@ const applies =
 
 function without(all: readonly Forgiven[], outcome: Outcome): Outcome {
   if (all.some(({ field }) => field === undefined)) return { done: true };
-  if (!('answer' in outcome)) return outcome;
+  if (!('response' in outcome)) return outcome;
   const fields = new Set(all.map(({ field }) => field));
-  return { answer: Object.fromEntries(Object.entries(outcome.answer).filter(([name]) => !fields.has(name))) };
+  return { response: Object.fromEntries(Object.entries(outcome.response).filter(([name]) => !fields.has(name))) };
 }

@@ -31,7 +31,7 @@ type Person = keyof typeof PEOPLE;
 const NAMED = ['root', 'alice', 'stranger', 'rootAndAlice', 'aliceAndRoot'] as const;
 const ALL = [...NAMED, 'nameless', 'blank'] as const;
 
-const asked: readonly (readonly [Person, string])[] = [
+const commands: readonly (readonly [Person, string])[] = [
   ['stranger', 'put a/1 before'],
   ['root', 'user add root:r'],
   ['root', 'user grant-role root root'],
@@ -111,7 +111,7 @@ describe.skipIf(!hasEtcd())('etcdctl with a certificate', () => {
         servers.map(({ server }) => new Etcdctl([`https://${server.endpoint}`], env)),
       );
     }
-    for (const [person, line] of asked) {
+    for (const [person, line] of commands) {
       const [reference, tested] = people.get(person) ?? [];
       if (reference === undefined || tested === undefined) throw new Error(`${person} has no certificate`);
       for (const difference of await differences([{ line }], reference, tested))

@@ -1,8 +1,8 @@
 /**
- * Debian's etcdctl 3.4 says the same of three members as of one etcd, whichever of them it asks: each command goes to
+ * Debian's etcdctl 3.4 says the same of three members as of one etcd, whichever of them it calls: each command goes to
  * another member than the one before, so that what was done through one must be seen through the next at once; one of
  * them hears from the leader late. The first member depends on the commit (test/support/fresh-seed.ts). (An etcd 3.4
- * with three members would fail here: it lists only the leases that the asked member knows.)
+ * with three members would fail here: it lists only the leases that the called member knows.)
  */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

@@ -48,7 +48,7 @@ const errorsOf = (stderr: string): string =>
 export class Etcdctl {
   readonly #endpoints: readonly string[];
   readonly #env: Readonly<Record<string, string>>;
-  #asked = 0;
+  #calls = 0;
   /** The lease that was granted last. */
   #lease = '0';
 
@@ -76,7 +76,7 @@ export class Etcdctl {
   }
 
   #nextEndpoint(): string {
-    return this.#endpoints[this.#asked++ % this.#endpoints.length] ?? '';
+    return this.#endpoints[this.#calls++ % this.#endpoints.length] ?? '';
   }
 }
 

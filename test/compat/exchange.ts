@@ -64,7 +64,7 @@ export type AuthMethod =
 
 export type Until =
   /** This many responses more. */
-  | { readonly answers: number }
+  | { readonly responses: number }
   /** Each of these watches (by id) has received this revision, or a later one. */
   | { readonly reached: Readonly<Record<number, number>> }
   /** This watch has been confirmed. */
@@ -157,7 +157,7 @@ export const cancel = (stream: string, watch_id: number): Step => ({
 });
 export const progress = (stream: string): Step => ({ kind: 'send', stream, request: { progress_request: {} } });
 export const halfClose = (stream: string): Step => ({ kind: 'halfClose', stream });
-export const read = (stream: string, answers: number): Step => ({ kind: 'read', stream, until: { answers } });
+export const read = (stream: string, responses: number): Step => ({ kind: 'read', stream, until: { responses } });
 export const readTo = (stream: string, reached: Readonly<Record<number, number>>): Step => ({
   kind: 'read',
   stream,

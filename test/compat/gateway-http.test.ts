@@ -8,14 +8,14 @@ import { etcd, etcdMinor, hasEtcd, type Running, running, watchraft } from '../s
 const ETCD_PORT = takePorts();
 const OUR_PORT = takePorts();
 
-interface Asked {
+interface HttpRequest {
   readonly method: string;
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: object;
 }
 
-interface Answered {
+interface HttpResult {
   readonly status: number;
   /** The target of a redirect. */
   readonly location: string | null;
@@ -25,7 +25,7 @@ interface Answered {
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
-async function ask({ endpoint }: ServerProcess, { method, path, headers = {}, body }: Asked): Promise<Answered> {
+async function send({ endpoint }: ServerProcess, { method, path, headers = {}, body }: HttpRequest): Promise<HttpResult> {
   const response = await fetch(`http://${endpoint}${path}`, {
     method,
     headers,
@@ -51,13 +51,13 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     await ours[Symbol.asyncDispose]();
   });
 
-  const compared = async (asked: Asked): Promise<Answered> => {
-    const [expected, actual] = await Promise.all([ask(theirs.server, asked), ask(ours.server, asked)]);
+  const compared = async (request: HttpRequest): Promise<HttpResult> => {
+    const [expected, actual] = await Promise.all([send(theirs.server, request), send(ours.server, request)]);
     expect(actual).toEqual(expected);
     return actual;
   };
 
-  test.each<Asked>([
+  test.each<HttpRequest>([
     { method: 'POST', path: '//v3/kv/range', body: { key: base64('k') } },
     { method: 'POST', path: '/v3//kv/./range?a=b', body: {} },
     { method: 'GET', path: '//health' },
@@ -66,11 +66,11 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     { method: 'GET', path: '/v3beta' },
     { method: 'POST', path: '/v3alpha/kv/range', body: {} },
     { method: 'OPTIONS', path: '/v3/nothing' },
-  ])('$method $path', async (asked) => {
-    await compared(asked);
+  ])('$method $path', async (request) => {
+    await compared(request);
   });
 
-  test.each<Asked & { readonly status: number; readonly code: number | undefined }>([
+  test.each<HttpRequest & { readonly status: number; readonly code: number | undefined }>([
     { method: 'POST', path: '/v3/nothing', body: {}, status: 404, code: 5 },
     { method: 'POST', path: '/v3/kv/range/', body: {}, status: 404, code: 5 },
     { method: 'GET', path: '/v3/', status: 404, code: 5 },
@@ -78,11 +78,11 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     { method: 'GET', path: '/v3/kv/range', status: 501, code: 12 },
     { method: 'PUT', path: '/v3/kv/range', body: {}, status: 501, code: 12 },
     { method: 'HEAD', path: '/v3/kv/range', status: 501, code: undefined },
-  ])('$method $path is an error in JSON', async ({ status, code, ...asked }) => {
+  ])('$method $path is an error in JSON', async ({ status, code, ...request }) => {
     const response = { status, location: null, code };
-    expect(await ask(ours.server, asked)).toEqual(response);
+    expect(await send(ours.server, request)).toEqual(response);
     // Older versions respond in plain text.
-    if (etcdMinor() >= 6) expect(await ask(theirs.server, asked)).toEqual(response);
+    if (etcdMinor() >= 6) expect(await send(theirs.server, request)).toEqual(response);
   });
 
   test.each(['1', 'S', '1s', '1.5S', '0S', '10S', ''])('Grpc-Timeout: %s', async (timeout) => {

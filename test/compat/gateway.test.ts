@@ -128,7 +128,7 @@ const SINCE_3_6: typeof EXCHANGES = [
 ];
 
 /** Mistakes that etcd rejects up to 3.5 and ignores, or words differently, since 3.6. Watchraft rejects them. */
-const REFUSED_AS_BEFORE: ReadonlySet<string> = new Set([`{"key":"${KEY}","sort_order":"NOPE"}`, '{"ID":"x"}']);
+const REJECTED_AS_BEFORE: ReadonlySet<string> = new Set([`{"key":"${KEY}","sort_order":"NOPE"}`, '{"ID":"x"}']);
 
 /** The lines of a stream, as they come. */
 async function* streamed(server: ServerProcess, path: string, body: string): AsyncGenerator<unknown, void> {
@@ -158,12 +158,12 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     await ours[Symbol.asyncDispose]();
   });
 
-  const both = async <T>(ask: (server: ServerProcess) => Promise<T>): Promise<[T, T]> =>
-    await Promise.all([ask(theirs.server), ask(ours.server)]);
+  const both = async <T>(send: (server: ServerProcess) => Promise<T>): Promise<[T, T]> =>
+    await Promise.all([send(theirs.server), send(ours.server)]);
 
   test.each(isNewGateway ? [...EXCHANGES, ...SINCE_3_6] : EXCHANGES)('%s %s', async (path, body) => {
     const [expected, actual] = await both((server) => post(server, path, body));
-    if (isNewGateway && REFUSED_AS_BEFORE.has(body)) expect(actual.status).toBeGreaterThanOrEqual(400);
+    if (isNewGateway && REJECTED_AS_BEFORE.has(body)) expect(actual.status).toBeGreaterThanOrEqual(400);
     else expect(comparable(actual)).toEqual(comparable(expected));
   });
 
@@ -197,7 +197,7 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
   });
 
   test('with auth, the token in Authorization identifies the caller', async () => {
-    const asked = async (server: ServerProcess): Promise<Said[]> => {
+    const exchange = async (server: ServerProcess): Promise<Said[]> => {
       for (const [path, body] of [
         ['user/add', '{"name":"root","password":"the-password-of-root"}'],
         ['user/grant', '{"user":"root","role":"root"}'],
@@ -218,7 +218,7 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
         await post(server, '/v3/kv/range', JSON.stringify({ key: base64('beyond') }), token),
       ];
     };
-    const [expected, actual] = await both(asked);
+    const [expected, actual] = await both(exchange);
     expect(actual.map(comparable)).toEqual(expected.map(comparable));
     // A stream has its errors in an object, also if there is nothing else in it. Older versions have another text.
     const snapshot = (server: ServerProcess): Promise<Said> => post(server, '/v3/maintenance/snapshot', '{}');

@@ -1,5 +1,5 @@
 /**
- * Every place where watchraft may respond otherwise than etcd. docs/compatibility.md lists those of the newest etcd for
+ * Every case in which watchraft may respond otherwise than etcd. docs/compatibility.md lists those of the newest etcd for
  * users.
  *
  * The references are Debian's etcd 3.4 and etcd 3.7 (vitest.config.ts). Some differences
@@ -11,7 +11,7 @@
 
 import { ERRORS, Status } from '../../src/base/index.ts';
 import type { Method } from './exchange.ts';
-import type { Answer, AnswerValue, Outcome } from './session.ts';
+import type { Decoded, DecodedValue, Outcome } from './session.ts';
 
 export interface Forgiven {
   readonly method: Method;
@@ -26,11 +26,11 @@ export interface Forgiven {
 
 /** HashKV of etcd 3.5 and later: the value that the compaction at that revision had computed, until the next start. */
 function isKeptHash(reference: Outcome, other: Outcome): boolean {
-  if (!('answer' in reference)) return false;
-  const revision = reference.answer['hash_revision'];
+  if (!('response' in reference)) return false;
+  const revision = reference.response['hash_revision'];
   if (revision === undefined) return true;
   if ('error' in other) return other.error.message === ERRORS.compacted.text;
-  return 'answer' in other && other.answer['compact_revision'] === revision;
+  return 'response' in other && other.response['compact_revision'] === revision;
 }
 
 export const FORGIVEN: readonly Forgiven[] = [
@@ -42,7 +42,7 @@ export const FORGIVEN: readonly Forgiven[] = [
   },
   {
     method: 'HashKV',
-    why: 'etcd answers a compacted revision with a value that it forgets at its next start; watchraft computes the hash',
+    why: 'for a compacted revision etcd returns a value that it forgets at its next start; watchraft computes the hash',
     ofMinor: (minor) => minor >= 5,
     when: isKeptHash,
   },
@@ -56,7 +56,7 @@ interface Difference {
   comparable?(outcome: Outcome): Outcome;
 }
 
-const responses = (outcome: Outcome): readonly Answer[] => ('answers' in outcome ? outcome.answers : []);
+const responses = (outcome: Outcome): readonly Decoded[] => ('responses' in outcome ? outcome.responses : []);
 
 export type DifferenceName =
   | 'orderOfFaults'
@@ -73,8 +73,8 @@ export type DifferenceName =
   | 'noPasswordUser';
 
 /** The response to a watch that is rejected. */
-const refusedWatch = (reference: Outcome, reason: string): Outcome => ({
-  answers: responses(reference).map(({ header = {} }) => ({
+const rejectedWatch = (reference: Outcome, reason: string): Outcome => ({
+  responses: responses(reference).map(({ header = {} }) => ({
     header,
     watch_id: -1,
     created: true,
@@ -91,55 +91,55 @@ const FAULTS: ReadonlySet<string> = new Set(
 const NO_SUCH_WATCH = 'mvcc: watcher does not exist';
 
 /** Joins successive responses with events for the same watch, however they were divided. */
-function joined(all: readonly Answer[]): readonly Answer[] {
-  const rest: Answer[] = [];
-  for (const { fragment: _, ...answer } of all) {
+function joined(all: readonly Decoded[]): readonly Decoded[] {
+  const rest: Decoded[] = [];
+  for (const { fragment: _, ...response } of all) {
     const last = rest.at(-1);
-    const { events } = answer;
-    if (Array.isArray(events) && Array.isArray(last?.['events']) && last['watch_id'] === answer['watch_id']) {
+    const { events } = response;
+    if (Array.isArray(events) && Array.isArray(last?.['events']) && last['watch_id'] === response['watch_id']) {
       rest.splice(-1, 1, { ...last, events: [...last['events'], ...events] });
-    } else rest.push(answer);
+    } else rest.push(response);
   }
   return rest;
 }
 
-const sorted = (all: readonly AnswerValue[]): readonly AnswerValue[] =>
+const sorted = (all: readonly DecodedValue[]): readonly DecodedValue[] =>
   all
     .map((one) => JSON.stringify(one))
     .sort()
-    .map((text) => JSON.parse(text) as AnswerValue);
+    .map((text) => JSON.parse(text) as DecodedValue);
 
 export const DIFFERENCES: Readonly<Record<DifferenceName, Difference>> = {
   timeLeft: {
     why: 'a second may begin between the two requests, and etcd lists keys in the order of a hash map',
     expected: (reference) => reference,
     comparable: (outcome) => {
-      if (!('answer' in outcome)) return outcome;
-      const { keys } = outcome.answer;
-      return { answer: { ...outcome.answer, TTL: 'some', ...(Array.isArray(keys) ? { keys: sorted(keys) } : {}) } };
+      if (!('response' in outcome)) return outcome;
+      const { keys } = outcome.response;
+      return { response: { ...outcome.response, TTL: 'some', ...(Array.isArray(keys) ? { keys: sorted(keys) } : {}) } };
     },
   },
   leaseOrder: {
     why: 'etcd lists leases by remaining time or in no order, watchraft in the order of their grants',
     expected: (reference) => reference,
     comparable: (outcome) =>
-      'answer' in outcome && Array.isArray(outcome.answer['leases'])
-        ? { answer: { ...outcome.answer, leases: sorted(outcome.answer['leases']) } }
+      'response' in outcome && Array.isArray(outcome.response['leases'])
+        ? { response: { ...outcome.response, leases: sorted(outcome.response['leases']) } }
         : outcome,
   },
   unknownSort: {
-    why: '3.4 ignores an unknown order, 3.5 refuses it',
+    why: '3.4 ignores an unknown order, 3.5 rejects it',
     expected: () => ({ error: { code: Status.invalidArgument, message: 'etcdserver: invalid sort option' } }),
   },
   hashAtCompaction: {
-    why: '3.4 refuses to hash at the compacted revision',
+    why: '3.4 rejects a hash at the compacted revision',
     expected: (reference) => reference,
     comparable: () => ({ done: true }),
   },
   catchUpSlices: {
     why: 'while a watch catches up, watchraft limits its responses in bytes and time, too, not only in revisions',
     expected: (reference) => reference,
-    comparable: (outcome) => ({ ...outcome, answers: joined(responses(outcome)) }),
+    comparable: (outcome) => ({ ...outcome, responses: joined(responses(outcome)) }),
   },
   orderOfFaults: {
     why: '3.4 checks all puts of a transaction before its ranges, 3.6 checks the operations in order',
@@ -150,26 +150,26 @@ export const DIFFERENCES: Readonly<Record<DifferenceName, Difference>> = {
         : outcome,
   },
   cancelUnknown: {
-    why: 'etcd does not answer the cancel of an unknown id, watchraft answers every cancel',
+    why: 'etcd does not respond to the cancel of an unknown id, watchraft responds to every cancel',
     expected: (reference) => reference,
     comparable: (outcome) => ({
-      answers: responses(outcome).filter((response) => response['cancel_reason'] !== NO_SUCH_WATCH),
+      responses: responses(outcome).filter((response) => response['cancel_reason'] !== NO_SUCH_WATCH),
     }),
   },
   negativeStart: {
-    why: '3.4 creates the watch and never sends it anything, 3.5 refuses it',
-    expected: (reference) => refusedWatch(reference, 'etcdserver: mvcc: required revision has been compacted'),
+    why: '3.4 creates the watch and never sends it anything, 3.5 rejects it',
+    expected: (reference) => rejectedWatch(reference, 'etcdserver: mvcc: required revision has been compacted'),
   },
   noPasswordUser: {
-    why: 'etcd says that the user has no password, watchraft answers as to a wrong password',
+    why: 'etcd says that the user has no password, watchraft responds as to a wrong password',
     expected: () => ({ error: { code: ERRORS.authFailed.status, message: ERRORS.authFailed.text } }),
   },
   negativeId: {
-    why: 'etcd takes negative ids, although -1 stands for all watches of the stream; watchraft refuses them',
-    expected: (reference) => refusedWatch(reference, 'mvcc: watch ID must not be negative or beyond 2^53'),
+    why: 'etcd takes negative ids, although -1 stands for all watches of the stream; watchraft rejects them',
+    expected: (reference) => rejectedWatch(reference, 'mvcc: watch ID must not be negative or beyond 2^53'),
   },
   recipeStatus: {
-    why: 'when KV or Lease refuse a part of a recipe, etcd answers Unknown, watchraft keeps the status',
+    why: 'when KV or Lease reject a part of a recipe, etcd returns Unknown, watchraft keeps the status',
     expected: (reference) => {
       const code = (message: string): Status =>
         Object.values(ERRORS).find(({ text }) => text === message)?.status ?? Status.unknown;
@@ -184,7 +184,7 @@ export const DIFFERENCES: Readonly<Record<DifferenceName, Difference>> = {
   deadLease: {
     why: '3.4 reports a lock as held although its lease has ended meanwhile, 3.5 reports an error',
     expected: () => ({
-      answers: [],
+      responses: [],
       ended: { code: ERRORS.sessionExpired.status, message: ERRORS.sessionExpired.text },
     }),
   },

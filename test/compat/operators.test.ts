@@ -25,11 +25,11 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
   });
 
   /** Expects the response from watchraft, and from etcd if it is version 3.`since` or later. */
-  async function expectFrom(since: number, ask: (server: ServerProcess) => Promise<unknown>, response: unknown) {
+  async function expectFrom(since: number, send: (server: ServerProcess) => Promise<unknown>, response: unknown) {
     const [theirs, ours] = servers;
-    expect(await ask(ours.server)).toEqual(response);
+    expect(await send(ours.server)).toEqual(response);
     // etcd knows the version of its storage only a moment after its start.
-    if (etcdMinor() >= since) await expect.poll(() => ask(theirs.server)).toEqual(response);
+    if (etcdMinor() >= since) await expect.poll(() => send(theirs.server)).toEqual(response);
   }
 
   test('/debug/vars has the same parts', async () => {
@@ -85,7 +85,7 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
     const byKey = ['a', 'b', 'c', 'd'];
     const unsupported = `${Status.unimplemented} UNIMPLEMENTED: RangeStream does not support custom sort orders`;
     const [none, ascending, descending] = [0, 1, 2];
-    for (const [target, order, answer] of [
+    for (const [target, order, response] of [
       [KEY, none, byKey],
       [KEY, ascending, byKey],
       [KEY, descending, unsupported],
@@ -95,7 +95,7 @@ describe.skipIf(!hasEtcd())('beside etcd', () => {
       [VALUE, none, byKey],
       [VALUE, ascending, unsupported],
     ] as const) {
-      await expectFrom(7, keys({ sort_target: target, sort_order: order }), answer);
+      await expectFrom(7, keys({ sort_target: target, sort_order: order }), response);
     }
   });
 });

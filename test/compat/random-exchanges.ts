@@ -50,7 +50,7 @@ export async function randomExchanges(seed: number, count: number, sides: Sides)
   const make = async (step: Step): Promise<Finding | undefined> => {
     const { finding, reference } = await compareStep(name, exchanges++, step, sides);
     store.revision = revisionOf(reference) ?? store.revision;
-    if (step.kind === 'call' && step.method === 'Compact' && 'answer' in reference) {
+    if (step.kind === 'call' && step.method === 'Compact' && 'response' in reference) {
       store.compacted = Number(step.request['revision']);
     }
     return finding;
@@ -78,7 +78,7 @@ const watching: readonly Step[] = [
     { key: '\0', range_end: BARRIER, filters: ['NOPUT'], prev_kv: true },
     { key: 'aa' },
   ].map((fields, watch_id) => create('s', { ...fields, watch_id: watch_id + 1 })),
-  { kind: 'read', stream: 's', until: { answers: 5 } },
+  { kind: 'read', stream: 's', until: { responses: 5 } },
 ];
 
 /** A write that the first watch sees; everything before it is delivered before it. */
@@ -199,7 +199,7 @@ function several<T>(prng: Prng, most: number, make: () => T): T[] {
 }
 
 function revisionOf(outcome: Outcome): number | undefined {
-  if (!('answer' in outcome)) return undefined;
-  const header = outcome.answer['header'];
+  if (!('response' in outcome)) return undefined;
+  const header = outcome.response['header'];
   return typeof header === 'object' && 'revision' in header ? Number(header.revision) : undefined;
 }

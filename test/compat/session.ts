@@ -10,15 +10,15 @@ import { etcdserverpb, v3electionpb, v3lockpb } from '../../src/gen/etcd.js';
 import type { Fields, FieldValue, Method, Step, StreamMethod, Until } from './exchange.ts';
 
 /** A message as text and numbers. */
-export interface Answer {
-  readonly [field: string]: AnswerValue;
+export interface Decoded {
+  readonly [field: string]: DecodedValue;
 }
-export type AnswerValue = string | number | boolean | Answer | readonly AnswerValue[];
+export type DecodedValue = string | number | boolean | Decoded | readonly DecodedValue[];
 
 export type Outcome =
-  | { readonly answer: Answer }
+  | { readonly response: Decoded }
   | { readonly error: { readonly code: number; readonly message: string } }
-  | { readonly answers: readonly Answer[]; readonly ended?: StreamStatus; readonly timedOut?: true }
+  | { readonly responses: readonly Decoded[]; readonly ended?: StreamStatus; readonly timedOut?: true }
   | { readonly done: true };
 
 /** The generated code of one message, as far as it is used here. */
@@ -127,7 +127,7 @@ const READ_WITHIN_MS = 60_000;
 interface OpenStream {
   readonly call: Call;
   readonly raw: RawStream;
-  readonly received: Answer[];
+  readonly received: Decoded[];
   ended: StreamStatus | undefined;
   wake: (() => void) | undefined;
 }
@@ -171,9 +171,9 @@ export class Session {
     const { method, request } = step;
     const call = CALLS[method];
     try {
-      const response = await this.#client.raw(call.path, encode(call.request, request), { token: this.#tokenOf(step) });
-      const answer = decode(call.response, response);
-      return { answer: method === 'Authenticate' ? this.#authenticated(request, answer) : answer };
+      const bytes = await this.#client.raw(call.path, encode(call.request, request), { token: this.#tokenOf(step) });
+      const response = decode(call.response, bytes);
+      return { response: method === 'Authenticate' ? this.#authenticated(request, response) : response };
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       return { error: { code: error.status, message: error.message } };
@@ -184,8 +184,8 @@ export class Session {
     raw.send(encode(call.request, request));
   }
 
-  /** Remembers the token; of what it is like, the form is compared. */
-  #authenticated({ name }: Fields, response: Answer): Answer {
+  /** Remembers the token. Only its form is compared. */
+  #authenticated({ name }: Fields, response: Decoded): Decoded {
     const { token } = response;
     if (typeof token !== 'string' || typeof name !== 'string') return response;
     this.#tokens.set(name, token);
@@ -197,7 +197,7 @@ export class Session {
   }
 
   #open(name: string, call: Call, token: string): void {
-    const received: Answer[] = [];
+    const received: Decoded[] = [];
     const stream: OpenStream = {
       call,
       raw: this.#client.rawStream(
@@ -234,14 +234,14 @@ export class Session {
       for (;;) {
         const count = enough(stream, until);
         if (count !== undefined || stream.ended !== undefined) {
-          const answers = inOrder(stream.received.splice(0, count));
-          return stream.ended === undefined ? { answers } : { answers, ended: stream.ended };
+          const responses = inOrder(stream.received.splice(0, count));
+          return stream.ended === undefined ? { responses } : { responses, ended: stream.ended };
         }
         const woken = new Promise<void>((resolve) => {
           stream.wake = resolve;
         });
         if ((await Promise.race([woken, tooLate])) === 'tooLate') {
-          return { answers: inOrder(stream.received.splice(0)), timedOut: true };
+          return { responses: inOrder(stream.received.splice(0)), timedOut: true };
         }
       }
     } finally {
@@ -253,7 +253,7 @@ export class Session {
 /** How many of the responses received satisfy `until`, if they do. */
 function enough(stream: OpenStream, until: Until): number | undefined {
   if ('end' in until) return undefined;
-  if ('answers' in until) return stream.received.length >= until.answers ? until.answers : undefined;
+  if ('responses' in until) return stream.received.length >= until.responses ? until.responses : undefined;
   if ('created' in until) {
     return countTo(stream.received, (response) => response['created'] === true && watchOf(response) === until.created);
   }
@@ -271,16 +271,16 @@ function enough(stream: OpenStream, until: Until): number | undefined {
 }
 
 /** How many responses there are up to and with the first one that is meant. */
-function countTo(responses: readonly Answer[], isMeant: (response: Answer) => boolean): number | undefined {
+function countTo(responses: readonly Decoded[], isMeant: (response: Decoded) => boolean): number | undefined {
   const at = responses.findIndex(isMeant);
   return at === -1 ? undefined : at + 1;
 }
 
-function watchOf(response: Answer): number {
+function watchOf(response: Decoded): number {
   return Number(response['watch_id'] ?? 0);
 }
 
-function lastRevision(response: Answer): number {
+function lastRevision(response: Decoded): number {
   const events = response['events'] as readonly { readonly kv: { readonly mod_revision: number } }[] | undefined;
   return events?.at(-1)?.kv.mod_revision ?? 0;
 }
@@ -289,11 +289,11 @@ function lastRevision(response: Answer): number {
  * Responses of one watch stay in their order; those of different watches are put in order of their ids. etcd notifies
  * the watches of a key in the order of a hash map, and lets confirmations and events through one door at random.
  */
-function inOrder(responses: Answer[]): Answer[] {
+function inOrder(responses: Decoded[]): Decoded[] {
   return responses
-    .map((answer, at) => ({ answer, at }))
-    .sort((a, b) => watchOf(a.answer) - watchOf(b.answer) || a.at - b.at)
-    .map(({ answer }) => answer);
+    .map((response, at) => ({ response, at }))
+    .sort((a, b) => watchOf(a.response) - watchOf(b.response) || a.at - b.at)
+    .map(({ response }) => response);
 }
 
 function encode(codec: Codec, fields: Fields): Bytes {
@@ -307,11 +307,11 @@ function withBytes(value: FieldValue, name = ''): unknown {
   return Object.fromEntries(Object.entries(value).map(([field, inner]) => [field, withBytes(inner, field)]));
 }
 
-function decode(codec: Codec, bytes: Bytes): Answer {
-  return shown(codec.toObject(codec.decode(bytes), { longs: String, enums: String })) as Answer;
+function decode(codec: Codec, bytes: Bytes): Decoded {
+  return shown(codec.toObject(codec.decode(bytes), { longs: String, enums: String })) as Decoded;
 }
 
-function shown(value: unknown, name = ''): AnswerValue {
+function shown(value: unknown, name = ''): DecodedValue {
   if (value instanceof Uint8Array) return shownBytes(value);
   if (Array.isArray(value)) return value.map((element) => shown(element));
   if (IDENTITY_FIELDS.has(name)) return 'some';

@@ -51,7 +51,7 @@ test.each<[FlagType, string, string]>([
   ['duration', '5', 'parse error'],
   ['duration', '5 x', 'parse error'],
   ['duration', '5d3', 'parse error'],
-])('%s: %j is refused', (type, text, problem) => {
+])('%s: %j is rejected', (type, text, problem) => {
   expect(() => parseValue({ type }, text)).toThrow(problem);
 });
 

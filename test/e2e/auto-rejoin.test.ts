@@ -34,11 +34,11 @@ async function voterId(client: Client, { name }: Pick<Member, 'name'>): Promise<
 }
 
 /** Stops the member, corrupts its data, starts it, and waits until it is a voter under a new id. */
-async function expectRejoin(client: Client, member: Member, damage: () => Promise<void>): Promise<void> {
+async function expectRejoin(client: Client, member: Member, corrupt: () => Promise<void>): Promise<void> {
   await expect.poll(() => voterId(client, member)).toBeDefined();
   const before = await voterId(client, member);
   await member.kill();
-  await damage();
+  await corrupt();
   await member.start();
   await expect.poll(async () => (await voterId(client, member)) ?? before).not.toBe(before);
   expect((await client.memberList()).members).toHaveLength(3);

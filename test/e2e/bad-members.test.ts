@@ -56,7 +56,7 @@ async function undisturbed(): Promise<void> {
 }
 
 /** Bytes that are changed in the middle of a file. */
-const DAMAGE_BYTES = 200;
+const CORRUPT_BYTES = 200;
 
 async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
   const giveUpAt = Date.now() + WITHIN_MS;
@@ -77,8 +77,8 @@ const allEqual = (): Promise<true> =>
   until(async () => {
     const hashes = await Promise.all(
       cluster.endpoints.map(async (endpoint) => {
-        await using asked = connect({ endpoints: [endpoint] });
-        return (await asked.hashKv()).hash;
+        await using called = connect({ endpoints: [endpoint] });
+        return (await called.hashKv()).hash;
       }),
     );
     return new Set(hashes).size === 1 ? true : undefined;
@@ -103,15 +103,15 @@ test('a member whose store is corrupt or missing takes the state of another one'
     const paths = (await readdir(store)).filter((name) => /\.(log|ldb)$/.test(name)).map((name) => join(store, name));
     return await Promise.all(paths.map(async (path) => ({ path, bytes: await readFile(path) })));
   };
-  await client.put('much', 'x'.repeat(10 * DAMAGE_BYTES));
+  await client.put('much', 'x'.repeat(10 * CORRUPT_BYTES));
   // The store learns of it a moment after the log.
-  await until(async () => ((await files()).some(({ bytes }) => bytes.length > 10 * DAMAGE_BYTES) ? true : undefined));
+  await until(async () => ((await files()).some(({ bytes }) => bytes.length > 10 * CORRUPT_BYTES) ? true : undefined));
   await cluster.kill(follower.name);
   for (const { path, bytes } of await files()) {
     const from = bytes.length >> 1;
-    if (bytes.length > 10 * DAMAGE_BYTES) await writeFile(path, bytes.fill(0x5a, from, from + DAMAGE_BYTES));
+    if (bytes.length > 10 * CORRUPT_BYTES) await writeFile(path, bytes.fill(0x5a, from, from + CORRUPT_BYTES));
   }
-  await client.put('while it is away', '');
+  await client.put('while it is down', '');
   await cluster.start(follower.name);
   await logged(follower, 'rebuilt the store from another member');
   await allEqual();

@@ -94,12 +94,12 @@ test('a member that was down too long gets a snapshot, and its watchers miss not
 
 test.skipIf(!hasTools('etcdctl'))('a watch that wants a leader ends when the other members are gone', async () => {
   await using cluster = await startCluster({ flags: ['--election-timeout=2000'] });
-  const [asked, ...others] = await rolesIn(cluster);
-  const args = [`--endpoints=${clientEndpointOf(asked.addresses)}`, 'watch', 'k'];
+  const [called, ...others] = await rolesIn(cluster);
+  const args = [`--endpoints=${clientEndpointOf(called.addresses)}`, 'watch', 'k'];
   // etcdctl requires a leader for each of its watches.
   const watch = runProgram('etcdctl', args, { env: { ETCDCTL_API: '3' } });
-  await expect.poll(() => metricsOf(asked)).toMatch(/^etcd_debugging_mvcc_watcher_total 1$/m);
+  await expect.poll(() => metricsOf(called)).toMatch(/^etcd_debugging_mvcc_watcher_total 1$/m);
   for (const other of others) await other.kill();
   expect((await watch).stderr).toContain('watch was canceled (etcdserver: no leader)');
-  await expect.poll(() => metricsOf(asked)).toMatch(/^etcd_debugging_mvcc_watcher_total 0$/m);
+  await expect.poll(() => metricsOf(called)).toMatch(/^etcd_debugging_mvcc_watcher_total 0$/m);
 });

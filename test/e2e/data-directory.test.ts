@@ -159,7 +159,7 @@ test('a torn end of the log is truncated with a warning', async () => {
 });
 
 test('a log that is corrupt in its middle is rejected, and named', async () => {
-  const directory = copy('damaged-log');
+  const directory = copy('corrupt-log');
   const segment = segmentOf(directory);
   const used = readFileSync(segment).findLastIndex((byte) => byte !== 0);
   corruptFile(segment, () => Math.floor(used / 2));
@@ -171,7 +171,7 @@ test('a log that is corrupt in its middle is rejected, and named', async () => {
 });
 
 test("corruption in LevelDB's log loses nothing: the write-ahead log has what was in it", async () => {
-  const directory = copy('damaged-store');
+  const directory = copy('corrupt-store');
   corruptFile(storeLogOf(directory), (size) => Math.floor(size / 2));
   const { count, output } = await keysServed(directory);
   expect(count).toBe(KEYS);

@@ -26,7 +26,7 @@ async function lastWords(member: Member): Promise<string> {
       if (log.includes('its data is gone')) return log;
       await member.start();
     }
-    if (Date.now() > giveUpAt) throw new Error(`${member.name} goes on`);
+    if (Date.now() > giveUpAt) throw new Error(`${member.name} keeps running`);
     await sleep(50);
   }
 }

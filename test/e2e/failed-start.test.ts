@@ -79,7 +79,7 @@ test('--force-new-cluster without data is rejected', async () => {
   });
 });
 
-test('a member ends when it is asked to, although the service manager has not accepted its readiness notification', async () => {
+test('a member stops on a signal, although the service manager has not accepted its readiness notification', async () => {
   await withTemporaryDirectory(async (directory) => {
     const program = join(directory, 'systemd-notify');
     await writeFile(program, '#!/bin/sh\nwhile kill -0 $PPID; do sleep 0.1; done\n', { mode: 0o755 });

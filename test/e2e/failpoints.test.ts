@@ -65,7 +65,7 @@ async function watchFromBefore(run: CrashRun, member: string): Promise<void> {
   });
 }
 
-/** The leader crashes when it, or another member, is asked. */
+/** The leader crashes when it, or another member, is called. */
 async function byLeases(run: CrashRun): Promise<void> {
   const callMember = (member: string, name: 'LeaseTimeToLive' | 'LeaseKeepAlive'): Promise<void> =>
     run.callMember(member, (client) => client.raw(`/etcdserverpb.Lease/${name}`, ANY_LEASE));
@@ -75,10 +75,10 @@ async function byLeases(run: CrashRun): Promise<void> {
     ['beforeServeHTTPLeaseRenew', 'LeaseKeepAlive', 'follower'],
     ['beforeCheckpointInLeaseRenew', 'LeaseKeepAlive', 'leader'],
   ] as const;
-  for (const [name, method, asked] of moments) {
+  for (const [name, method, called] of moments) {
     const leader = await run.leader();
     const follower = leader === 'n1' ? 'n2' : 'n1';
-    await run.crash(on(leader, name), () => callMember(asked === 'leader' ? leader : follower, method));
+    await run.crash(on(leader, name), () => callMember(called === 'leader' ? leader : follower, method));
   }
 }
 

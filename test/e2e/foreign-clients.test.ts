@@ -77,7 +77,7 @@ describe.each([
     runProgram('curl', ['-sS', '--max-time', '20', ...(isSecure ? ['--cacert', file('ca.pem')] : []), ...args]);
 
   test.skipIf(!hasTools('curl'))('curl: gRPC and plain HTTP over HTTP/2, and HTTP/1', async () => {
-    const version = ['-o', file('answer'), '-w', '%{http_version} %{http_code}'];
+    const version = ['-o', file('response'), '-w', '%{http_version} %{http_code}'];
     // In TLS the two agree on HTTP/2 by themselves.
     const http2 = isSecure ? [] : ['--http2-prior-knowledge'];
     const call = await curl(...http2, '-i', ...AS_GRPC, '--data-binary', `@${file('range')}`, `${url}${RANGE}`);
@@ -127,7 +127,7 @@ const SAID_BY_GRPCIO: string = [
   'cancellation',
   'deadlines',
   'leases',
-  'big_answers',
+  'big_responses',
   'compression',
 ]
   .map((part) => `ok ${part}\n`)

@@ -29,7 +29,7 @@ async function countOf(client: Client): Promise<number> {
 const noise = (): string => Array.from({ length: 4000 }, () => Math.random()).join('');
 
 /** Puts one after the other until one is rejected. Returns how many were not. */
-async function putUntilRefused(client: Client, from: number): Promise<number> {
+async function putUntilRejected(client: Client, from: number): Promise<number> {
   for (let count = from; count < from + PUTS_MAX; count++) {
     try {
       await client.put(`key-${count}`, noise());
@@ -50,7 +50,7 @@ test.skipIf(!hasMounts())('writes are rejected while the disk is full, and accep
   try {
     await client.put('key-0', VALUE);
     await files.leaveFree(MiB);
-    const count = await putUntilRefused(client, 1);
+    const count = await putUntilRejected(client, 1);
     expect(await countOf(client)).toBe(count);
     expect((await client.get('key-0')).kvs[0]?.value).toHaveLength(VALUE.length);
 

@@ -14,7 +14,7 @@ import { startCluster, type TestCluster } from '../support/test-cluster.ts';
 import { hasMounts } from '../support/tools.ts';
 
 /** The timeout of a probe. */
-const ANSWER_WITHIN_MS = 20_000;
+const RESPONSE_WITHIN_MS = 20_000;
 /** The full member may lead until others notice that it writes nothing. */
 const WRITE_WITHIN_MS = 60_000;
 const MiB = 1024 * 1024;
@@ -28,7 +28,7 @@ interface ProbeResponse {
 }
 
 async function getProbe(endpoint: string, path: string): Promise<ProbeResponse> {
-  const response = await fetch(`http://${endpoint}${path}`, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
+  const response = await fetch(`http://${endpoint}${path}`, { signal: AbortSignal.timeout(RESPONSE_WITHIN_MS) });
   return { status: response.status, text: await response.text() };
 }
 

@@ -61,7 +61,7 @@ async function rolesOf(cluster: LocalCluster, learner: string): Promise<readonly
 
 const url = (number: number): string => `http://127.0.0.1:${FIRST_PORT + 2 * number - 1}`;
 
-const REFUSED_AT_FIRST: readonly string[] = [
+const REJECTED_AT_FIRST: readonly string[] = [
   'member promote 123',
   'member promote n1',
   'member remove 123',
@@ -75,7 +75,7 @@ async function transcript(server: string | undefined): Promise<readonly string[]
   const session = await sessionWith(cluster);
   const outputs: string[] = [];
   const say = async (line: string): Promise<void> => void outputs.push(`${line}: ${await session(line)}`);
-  for (const line of REFUSED_AT_FIRST) await say(line);
+  for (const line of REJECTED_AT_FIRST) await say(line);
   outputs.push(await retrying(session, `member add n9 --peer-urls=${url(2)}`, /unhealthy/));
   outputs.push(await retrying(session, `member add n4 --learner --peer-urls=${url(7)}`, /unhealthy/));
   await say('member promote n4');

@@ -75,7 +75,7 @@ async function withRestored(
 }
 
 /**
- * The name of one more, a learner. It is rejected until the member asked reaches all others, and that there is a leader
+ * The name of one more, a learner. It is rejected until the called member reaches all others, and that there is a leader
  * does not say so.
  */
 async function learnerOf(cluster: LocalCluster): Promise<string> {
@@ -131,7 +131,7 @@ test.skipIf(!hasEtcd())(
 
 test.skipIf(!hasEtcd())('corrupt files, used directories and wrong arguments are rejected', async () => {
   const bytes = await readFile(file);
-  const corrupt = join(directory, 'damaged.db');
+  const corrupt = join(directory, 'corrupt.db');
   await writeFile(corrupt, bytes.fill(0x5a, 8192, 8202));
   const said = await run('restore', corrupt, `--data-dir=${join(directory, 'd')}`);
   expect(said.code).toBe(1);

@@ -4,7 +4,7 @@
  *     testdata/store-1.tar.gz    a data directory of format 1, as its member left it when it was killed
  *     testdata/store-1.json      what a client had found in it before
  *
- * To add the pair of a release: WATCHRAFT_KEEP_STORE=NAME npx vitest run test/e2e/stored-by-releases.test.ts, in a work
+ * To add the two files of a release: WATCHRAFT_KEEP_STORE=NAME npx vitest run test/e2e/stored-by-releases.test.ts, in a work
  * tree of it.
  */
 
@@ -29,7 +29,7 @@ async function open(dataDir: string): Promise<unknown> {
   const server = await watchraft.start(PORT, dataDir);
   await using client = connect({ endpoints: [server.endpoint], credentials: ROOT });
   const found = await foundBy(client);
-  await expect(client.put('new', 'refused')).rejects.toThrow('database space exceeded');
+  await expect(client.put('new', 'rejected')).rejects.toThrow('database space exceeded');
   await disarm(client);
   await client.put('new', 'taken');
   await server.kill('SIGTERM');

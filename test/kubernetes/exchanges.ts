@@ -1,5 +1,5 @@
 /**
- * Requests that go through most of what a kube-apiserver asks of its store, one after the other. On every store they
+ * Requests that go through most of what a kube-apiserver needs from its store, one after the other. On every store they
  * must get the same responses, but for what is drawn or counted: ids, times, revisions.
  */
 

@@ -54,7 +54,7 @@ if (hasEtcd()) {
   for (const [i, line] of expected.entries()) {
     if (line !== said[i]) problems.push(`on etcd: ${line}\n  here:   ${said[i]}`);
   }
-  console.log(`${expected.length} answers compared with those on etcd`);
+  console.log(`${expected.length} responses compared with those on etcd`);
 }
 for (const problem of problems) console.error(problem);
 console.log(problems.length === 0 ? 'nothing wrong' : `${problems.length} wrong`);

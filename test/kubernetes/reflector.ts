@@ -46,7 +46,7 @@ export class Reflector {
 
   async #list(): Promise<void> {
     const { status, body } = await this.#server.call('GET', this.#path);
-    if (status !== 200) throw new Error(`refused: ${body.message}`);
+    if (status !== 200) throw new Error(`rejected: ${body.message}`);
     this.lists++;
     this.objects.clear();
     for (const object of body.items ?? []) this.#keep(object);

@@ -52,7 +52,7 @@ export async function trouble(server: ApiServer, cluster: LocalCluster, millisec
   const { body: last } = await server.call('PUT', `${MAPS}/shared`, { ...shared, data: { count: 'done' } });
   const giveUpAt = Date.now() + CAUGHT_UP_WITHIN_MS;
   while (!reflectors.every((reflector) => reflector.hasReached(revisionOf(last)))) {
-    if (Date.now() > giveUpAt) throw new Error('a controller does not hear of the last change');
+    if (Date.now() > giveUpAt) throw new Error('a controller has not received the last change');
     await sleep(50);
   }
   const truth = new Reflector(server, MAPS);

@@ -38,7 +38,7 @@ test('ends a line that was cut', () =>
     expect(readFileSync(path, 'utf8')).toBe('{"time":\nnext\n');
   }));
 
-test('rotates between lines, and keeps as many files as it is told', () =>
+test('rotates between lines, and keeps as many files as configured', () =>
   withTemporaryDirectory(async (directory) => {
     const file = await open(join(directory, 'audit.log'), undefined, { ...ROTATION, bytesMax: 5, filesMax: 2 });
     for (let line = 0; line < 10; line++) {

@@ -163,10 +163,10 @@ test('each disk says whether it is full, or has failed', async () => {
   const disks = ['full', 'failed', 'writable'].map((state) => ({ part: state, path: 'C:\\"d"', state }));
   const { metrics } = create({ disks: () => disks as ReturnType<MetricsOptions['disks']> });
   const series = await scrape(metrics);
-  const told = (name: string) =>
+  const reported = (name: string) =>
     disks.map(({ part }) => series.get(`watchraft_disk_${name}{part="${part}",path="C:\\\\\\"d\\""}`));
-  expect(told('full')).toEqual([1, 0, 0]);
-  expect(told('failed')).toEqual([0, 1, 0]);
+  expect(reported('full')).toEqual([1, 0, 0]);
+  expect(reported('failed')).toEqual([0, 1, 0]);
 });
 
 test('gRPC counters are 0 for every method and code from the start', async () => {

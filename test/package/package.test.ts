@@ -42,7 +42,7 @@ const npm = (args: readonly string[], cwd: string, withinMs = INSTALL_WITHIN_MS)
   succeeds('npm', args, {
     cwd,
     withinMs,
-    // npm 12 installs from git only if it is told to.
+    // npm 12 installs from git only if that is allowed.
     env: { npm_config_registry: registry.url, npm_config_cache: join(directory, 'cache'), npm_config_allow_git: 'all' },
   });
 

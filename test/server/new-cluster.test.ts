@@ -25,7 +25,7 @@ const memberOf = (id: bigint, name: string): PeerMember => ({
 const FIRST = [memberOf(1n, 'n1'), memberOf(2n, 'n2')];
 
 test.each([
-  ['nobody answers', []],
+  ['nobody responds', []],
   ['others begin at the same time', [{ clusterId: 0xc1n, members: [] }]],
   ['it is the last to start', [{ clusterId: 0xc1n, members: [...FIRST, memberOf(3n, '')] }]],
   ['another cluster is at the addresses', [{ clusterId: 0xbadn, members: [...FIRST, memberOf(3n, 'n3')] }]],
@@ -101,7 +101,7 @@ test.each([
 });
 
 /** The members are down until the server has waited this often. */
-function away(pauses: number): { readonly openChannel: OpenChannel; readonly pause: () => Promise<void> } {
+function unreachable(pauses: number): { readonly openChannel: OpenChannel; readonly pause: () => Promise<void> } {
   let left = pauses;
   const unary = async (): Promise<Uint8Array> => {
     if (left > 0) throw new Error('connection refused');
@@ -116,18 +116,18 @@ function away(pauses: number): { readonly openChannel: OpenChannel; readonly pau
 test('a member that joins waits for a cluster that restarts, and gives up in the end', async () => {
   const joining: ServerConfig = { ...JOINING, initialClusterState: 'existing' };
   const logger = new MemoryLogger();
-  const { identity } = await newCluster(joining, { ...away(5), logger });
+  const { identity } = await newCluster(joining, { ...unreachable(5), logger });
   expect(identity.memberId).toBe(3n);
   expect(logger.entries.map(({ message }) => message)).toEqual([
     'cannot join the cluster yet; asking its members again',
   ]);
-  await expect(newCluster(joining, { ...away(1000), logger })).rejects.toThrow('connection refused');
+  await expect(newCluster(joining, { ...unreachable(1000), logger })).rejects.toThrow('connection refused');
 });
 
 test('a member that has a log is where it was, unless the flag says otherwise', async () => {
   const moved = async (namesPeerUrls: boolean): Promise<readonly string[]> => {
     const config = { ...JOINING, initialClusterState: 'new', namesPeerUrls } as const;
-    return (await rejoinedCluster(config, away(1).openChannel)).identity.peerUrls;
+    return (await rejoinedCluster(config, unreachable(1).openChannel)).identity.peerUrls;
   };
   expect(await moved(false)).toEqual([]);
   expect(await moved(true)).toEqual(['http://c']);

@@ -14,7 +14,7 @@ const BETWEEN_MS = 1500;
 const SERVER = /\/dist\/cli\/main\.js\0|^etcd\0/;
 
 /** False if the process is gone. */
-function tell(pid: number, signal: 'SIGSTOP' | 'SIGCONT'): boolean {
+function sendSignal(pid: number, signal: 'SIGSTOP' | 'SIGCONT'): boolean {
   try {
     return process.kill(pid, signal);
   } catch {
@@ -40,7 +40,7 @@ for (;;) {
   await sleep(2 * BETWEEN_MS * Math.random());
   const servers = descendants().filter(isServer);
   const pid = servers[Math.floor(servers.length * Math.random())];
-  if (pid === undefined || !tell(pid, 'SIGSTOP')) continue;
+  if (pid === undefined || !sendSignal(pid, 'SIGSTOP')) continue;
   stalls++;
-  void sleep(STALL_MS_MAX * Math.random()).then(() => tell(pid, 'SIGCONT'));
+  void sleep(STALL_MS_MAX * Math.random()).then(() => sendSignal(pid, 'SIGCONT'));
 }

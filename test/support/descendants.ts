@@ -23,7 +23,7 @@ export async function killDescendants(spared: readonly number[]): Promise<void> 
     try {
       process.kill(pid, 'SIGKILL');
     } catch {
-      // It has ended by itself.
+      // It has exited already.
     }
   }
   while (descendants().some((pid) => others.includes(pid))) await nextTick();

@@ -13,7 +13,7 @@ export type Records = Readonly<Record<string, readonly string[]>>;
 const TYPES = { A: 1, AAAA: 28, SRV: 33 } as const;
 const NO_SUCH_NAME = 3;
 
-/** A resolver that asks this server alone. */
+/** A resolver that queries only this server. */
 export async function dnsWith(records: Records): Promise<{ resolver: Resolver } & Disposable> {
   const socket = createSocket('udp4');
   socket.on('message', (query, from: RemoteInfo) => socket.send(respond(query, records), from.port, from.address));
@@ -42,7 +42,7 @@ function respond(query: Buffer, records: Records): Buffer {
   const responses = (found ?? []).map((record) => {
     const data = kind === 'SRV' ? service(record) : Buffer.from(record.split('.').map(Number));
     const head = Buffer.alloc(12);
-    // The name that was asked for, where it stands in the question; the class of the internet; no time to live.
+    // A pointer to the name in the question section, class IN, TTL 0.
     head.writeUInt16BE(0xc00c, 0);
     head.writeUInt16BE(type, 2);
     head.writeUInt16BE(1, 4);

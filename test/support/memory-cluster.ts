@@ -6,7 +6,7 @@
  *     await cluster.pass(5000);                 five seconds go by
  *     cluster.isolate(member);                  nobody hears it, it hears nobody
  *     await member.kill(); await member.start(); a crash, and a new life on what its disk had
- *     await cluster.join(added);                one that changes.add has told of starts, and knows the others
+ *     await cluster.join(added);                starts a member that changes.add has added
  */
 
 import { type Failpoints, type Prng, present, SeededPrng, SILENT_LOGGER } from '../../src/base/index.ts';
@@ -84,7 +84,7 @@ export interface MemoryClusterOptions {
   readonly failpoints?: Failpoints;
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
+const tick = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
 /** A condition that has not come to hold after so long never will. */
 const UNTIL_MS_MAX = 100_000;
@@ -176,7 +176,7 @@ export class MemoryCluster {
     };
     promise.then(over, over);
     // Work that was started just now belongs to this moment, not to that of the next timer.
-    await turn();
+    await tick();
     await this.until(() => isOver);
     return await promise;
   }
@@ -186,7 +186,7 @@ export class MemoryCluster {
     const next = this.clock.nextAt() ?? this.#time;
     this.clock.advance(next - this.#time);
     this.#time = Math.max(this.#time, next);
-    await turn();
+    await tick();
   }
 
   /** Cuts a member off from all others, or lets it in again. */

@@ -264,7 +264,7 @@ export class MemoryDisk implements Disk {
   // ---- The port ----
 
   async create(path: string): Promise<DiskFile> {
-    const { directory, name } = this.#place(path);
+    const { directory, name } = this.#locate(path);
     if (directory.current.has(name)) throw new DiskError('EEXIST', path);
     const inode = new Inode();
     directory.change({ kind: 'create', name, inode });
@@ -277,15 +277,15 @@ export class MemoryDisk implements Disk {
 
   async rename(from: string, to: string): Promise<void> {
     this.#inode(from);
-    const source = this.#place(from);
-    const target = this.#place(to);
+    const source = this.#locate(from);
+    const target = this.#locate(to);
     assert(source.directory === target.directory, 'a file keeps its directory');
     source.directory.change({ kind: 'rename', from: source.name, to: target.name });
   }
 
   async remove(path: string): Promise<void> {
     this.#faults.freeBytes += this.#inode(path).current.bytes.length;
-    const { directory, name } = this.#place(path);
+    const { directory, name } = this.#locate(path);
     directory.change({ kind: 'remove', name });
   }
 
@@ -318,13 +318,13 @@ export class MemoryDisk implements Disk {
     return directory;
   }
 
-  #place(path: string): { directory: Directory; name: string } {
+  #locate(path: string): { directory: Directory; name: string } {
     const slash = path.lastIndexOf('/');
     return { directory: this.#directory(path.slice(0, slash)), name: path.slice(slash + 1) };
   }
 
   #inode(path: string): Inode {
-    const { directory, name } = this.#place(path);
+    const { directory, name } = this.#locate(path);
     const inode = directory.current.get(name);
     if (inode === undefined) throw new DiskError('ENOENT', path);
     return inode;

@@ -170,12 +170,12 @@ export class MemoryNetwork {
         timer.cancel();
         reject(error);
       };
-      const answered = (response: Bytes): void => {
+      const onResponse = (response: Bytes): void => {
         timer.cancel();
         resolve(response);
       };
       const response = ({ receiver }: MemoryPeers): void => {
-        receiver.respond(body).then((bytes) => this.#passLater(to, from, () => answered(bytes)), failed);
+        receiver.respond(body).then((bytes) => this.#passLater(to, from, () => onResponse(bytes)), failed);
       };
       this.#passLater(from, to, response);
     });
@@ -291,7 +291,7 @@ class MemoryPeers implements PeerTransport {
   }
 
   async request(to: MemberId, body: Bytes): Promise<Bytes> {
-    if (this.#closed || !this.#peers.has(to)) throw new Error(`no peer ${to} to ask`);
+    if (this.#closed || !this.#peers.has(to)) throw new Error(`no peer ${to} to call`);
     return await this.#network.carryRequest(this.id, to, body);
   }
 

@@ -21,7 +21,7 @@ export function run(argv: readonly string[], { environment = {}, files = {} }: G
 
 export function serve(argv: readonly string[], given: Given = {}): { config: ServerConfig; notes: string[] } {
   const parsed = run(argv, given);
-  if (parsed.kind !== 'serve') throw new Error(`refused: ${JSON.stringify(parsed)}`);
+  if (parsed.kind !== 'serve') throw new Error(`rejected: ${JSON.stringify(parsed)}`);
   const notes = parsed.notes.map(({ level, message, fields }) => `${level}: ${message} ${JSON.stringify(fields)}`);
   return { config: parsed.config, notes };
 }

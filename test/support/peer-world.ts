@@ -113,11 +113,11 @@ export interface PeerWorld {
   end(): Promise<void>;
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
+const tick = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
 async function publishAttributes(members: readonly TestMember[]): Promise<void> {
   for (const { transport } of members) transport.setPeers(members.map(({ address }) => address));
-  await turn();
+  await tick();
 }
 
 export class MemoryWorld implements PeerWorld {
@@ -144,7 +144,7 @@ export class MemoryWorld implements PeerWorld {
     while (!condition()) {
       // A test that has failed must not continue for ever.
       if (this.#ended) throw new Error('it has not come to this');
-      await turn();
+      await tick();
       this.clock.advance(1);
     }
   }
@@ -346,7 +346,7 @@ export class TestSnapshot implements OutgoingSnapshot {
       this.onChunk(i);
       this.produced += 1;
       yield new Uint8Array(this.chunkBytes).fill(i);
-      await turn();
+      await tick();
     }
   }
 }

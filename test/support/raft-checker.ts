@@ -232,7 +232,7 @@ export class RaftChecker implements ClusterObserver {
   #checkRead(member: ClusterMember, requestId: RequestId, index: number | undefined): void {
     const key = keyOf(member, requestId);
     const least = this.#reads.get(key);
-    expect(least !== undefined, `${member.id} got an answer to a read it did not ask for, or a second one`);
+    expect(least !== undefined, `${member.id} got a duplicate or unrequested read index`);
     this.#reads.delete(key);
     this.readsServed++;
     expect(

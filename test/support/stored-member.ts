@@ -58,12 +58,12 @@ export class StoredMember extends FakeMember {
     // As if through a log: the response is asynchronous.
     await Promise.resolve();
     if (caller?.cancelled === true) throw new RequestError('timeout');
-    const asked = machineRequest(kind, request);
-    const applied = this.#state.machine.apply(asked, by);
+    const decoded = machineRequest(kind, request);
+    const applied = this.#state.machine.apply(decoded, by);
     this.#index++;
     this.revision = this.#state.currentRevision;
     if (!applied.ok) return applied;
-    this.authTracker.applied(asked, this.#index);
+    this.authTracker.applied(decoded, this.#index);
     if (applied.events?.length !== 0) this.watchable.notify(this.revision, applied.events);
     const { result } = applied;
     if (result.kind === 'auth') return { ok: true, result: { ...result, index: this.#index } };

@@ -5,7 +5,7 @@ import type { RecoveredWal } from '../../src/storage/index.ts';
 
 export const METADATA = { nodeId: 0x8e9e05c52164694dn, clusterId: 0xcdf818194e3a8c32n };
 
-/** An entry whose data tell where it came from: its index, term and a filling of so many bytes. */
+/** An entry whose data shows where it came from: its index, term and a filling of so many bytes. */
 export function entry(index: number, term = 1, fillingBytes = 20): Entry {
   const data = new TextEncoder().encode(`${index}@${term} ${'.'.repeat(fillingBytes)}`);
   return { type: 'normal', term, index, data };

@@ -200,7 +200,7 @@ const watches: readonly Step[] = ['root', 'alice', 'bob'].flatMap((user) => [
 ]);
 
 export const authTranscripts: readonly Transcript[] = [
-  { name: 'auth: users, roles and their refusals', steps: management },
+  { name: 'auth: users, roles and their errors', steps: management },
   {
     name: 'auth: who may read, write and watch what',
     steps: [

@@ -53,7 +53,7 @@ export const compactions: readonly Transcript[] = [
     ],
   },
   {
-    name: 'compaction: refusals',
+    name: 'compaction: errors',
     steps: [
       ...history,
       compact(10),

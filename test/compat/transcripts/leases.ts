@@ -36,7 +36,7 @@ const everything = (): Step => range('\0', { range_end: '\0' });
 
 export const leaseTranscripts: readonly Transcript[] = [
   {
-    name: 'lease: granted, asked for, revoked',
+    name: 'lease: granted, queried, revoked',
     steps: [
       all(),
       grant(100, { ID: 1 }),
@@ -172,7 +172,7 @@ export const leaseTranscripts: readonly Transcript[] = [
       keepAlive('k', 0),
       keepAlive('k', NEGATIVE),
       keepAlive('k', 1),
-      noted('in the order of the questions', read('k', 6)),
+      noted('in the order of the requests', read('k', 6)),
       revoke(1),
       keepAlive('k', 1),
       read('k', 1),

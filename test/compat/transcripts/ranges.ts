@@ -146,7 +146,7 @@ export const ranges: readonly Transcript[] = [
     name: 'range: old revisions',
     steps: [...sixKeys.slice(0, 6), del('f'), ...sixKeys.slice(6), ...revisions],
   },
-  { name: 'range: refusals', anywhere: true, steps: [put('a', '1'), ...rejected, range('a')] },
+  { name: 'range: errors', anywhere: true, steps: [put('a', '1'), ...rejected, range('a')] },
   {
     name: 'range: keys that are not text',
     anywhere: true,

@@ -25,7 +25,7 @@ const leasesOf = (...ids: readonly number[]): readonly Step[] => ids.map((ID) =>
 const everything = (): Step => range('\0', { range_end: '\0' });
 
 /** The response to a call that has waited for it, and how the call ended. */
-const answered = (stream: string): Step => ({ kind: 'read', stream, until: { end: true } });
+const completed = (stream: string): Step => ({ kind: 'read', stream, until: { end: true } });
 
 /** A watch that shows when the waiters are queued. */
 const onlooker = (name: string): readonly Step[] => [
@@ -38,11 +38,11 @@ const stands = (revision: number): Step => readTo('line', { 0: revision });
 /** One who gets the lock at once. */
 const locked = (stream: string, name: string, lease: number): readonly Step[] => [
   ...begin(stream, 'Lock', { name, lease }),
-  answered(stream),
+  completed(stream),
 ];
 const elected = (stream: string, name: string, lease: number, value: string): readonly Step[] => [
   ...begin(stream, 'Campaign', { name, lease, value }),
-  answered(stream),
+  completed(stream),
 ];
 
 const one = (rev: number, fields: Fields = {}): Fields => ({ name: 'e', key: 'e/1', rev, lease: 1, ...fields });
@@ -63,10 +63,10 @@ export const recipes: readonly Transcript[] = [
       stands(5),
       everything(),
       unlock('n/1'),
-      answered('b'),
+      completed('b'),
       everything(),
       unlock('n/2'),
-      answered('c'),
+      completed('c'),
       unlock('n/3f'),
       everything(),
     ],
@@ -80,12 +80,12 @@ export const recipes: readonly Transcript[] = [
       ...begin('b', 'Lock', { name: 'n', lease: 2 }),
       stands(3),
       revoke(1),
-      answered('b'),
+      completed('b'),
       everything(),
       ...begin('c', 'Lock', { name: 'n', lease: 3 }),
       stands(5),
       del('n/2'),
-      answered('c'),
+      completed('c'),
       everything(),
     ],
   },
@@ -99,15 +99,15 @@ export const recipes: readonly Transcript[] = [
       stands(3),
       revoke(2),
       unlock('n/1'),
-      differs('deadLease', answered('b')),
+      differs('deadLease', completed('b')),
       everything(),
     ],
   },
   {
-    name: 'lock: what is refused',
+    name: 'lock: errors',
     steps: [
       ...begin('a', 'Lock', { name: 'n', lease: 9 }),
-      differs('recipeStatus', answered('a')),
+      differs('recipeStatus', completed('a')),
       differs('recipeStatus', unlock('')),
       unlock('nobody/1'),
       ...leasesOf(1),
@@ -135,7 +135,7 @@ export const recipes: readonly Transcript[] = [
       noted('of another revision', resign(one(3))),
       leader('e'),
       resign(one(2)),
-      answered('b'),
+      completed('b'),
       leader('e'),
       noted('once more', resign(one(2))),
       noted('leads no more', proclaim(one(2), 'still me')),
@@ -153,17 +153,17 @@ export const recipes: readonly Transcript[] = [
     ],
   },
   {
-    name: 'election: what is refused',
+    name: 'election: errors',
     steps: [
       leader('e'),
       leader(''),
       proclaim(undefined, 'x'),
       resign(),
       ...begin('a', 'Campaign', { name: 'e', lease: 9, value: 'x' }),
-      differs('recipeStatus', answered('a')),
+      differs('recipeStatus', completed('a')),
       ...leasesOf(1),
       ...begin('b', 'Campaign', { name: 'e', lease: 1 }),
-      answered('b'),
+      completed('b'),
       ...elected('c', '', 1, 'nameless'),
       everything(),
     ],
@@ -183,7 +183,7 @@ export const recipes: readonly Transcript[] = [
       ...begin('b', 'Campaign', { name: 'e', lease: 2, value: 'two' }),
       stands(5),
       resign(one(2)),
-      answered('b'),
+      completed('b'),
       read('o', 1),
       revoke(2),
       ...leasesOf(3),

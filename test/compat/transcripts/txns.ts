@@ -222,5 +222,5 @@ export const txns: readonly Transcript[] = [
   { name: 'txn: odd comparisons', anywhere: true, steps: [...someKeys, ...compareOddities] },
   { name: 'txn: operations', steps: [...someKeys, ...operations] },
   { name: 'txn: nested', anywhere: true, steps: [...someKeys, ...nested] },
-  { name: 'txn: refusals', anywhere: true, steps: [...someKeys, ...rejected] },
+  { name: 'txn: errors', anywhere: true, steps: [...someKeys, ...rejected] },
 ];

@@ -156,7 +156,7 @@ export const watchHistory: readonly Transcript[] = [
     ],
   },
   {
-    name: 'watch: compaction goes on under a live watch',
+    name: 'watch: compaction proceeds under a live watch',
     steps: [
       ...history,
       open('s'),
@@ -185,7 +185,7 @@ export const watchHistory: readonly Transcript[] = [
     ],
   },
   {
-    name: 'watch: answers in fragments',
+    name: 'watch: responses in fragments',
     steps: [
       ...values(6, 600_000),
       open('s'),
@@ -194,7 +194,7 @@ export const watchHistory: readonly Transcript[] = [
       noted('with what was before', put('large0', 'x'.repeat(700_000))),
       create('s', { key: 'large', range_end: 'm', start_revision: 7, fragment: true, prev_kv: true }),
       differs('catchUpSlices', readTo('s', { 1: 8 })),
-      noted('not asked for: all in one', create('s', { key: 'large', range_end: 'm', start_revision: 1 })),
+      noted('not requested: all in one', create('s', { key: 'large', range_end: 'm', start_revision: 1 })),
       differs('catchUpSlices', readTo('s', { 2: 8 })),
       noted('one event is never cut', create('s', { key: 'large0', start_revision: 8, fragment: true, prev_kv: true })),
       differs('catchUpSlices', readTo('s', { 3: 8 })),

@@ -105,7 +105,7 @@ export const watches: readonly Transcript[] = [
     ],
   },
   {
-    name: 'watch: a transaction is one answer',
+    name: 'watch: a transaction is one response',
     steps: [
       open('s'),
       create('s', { key: 'a', range_end: 'e' }),
@@ -138,7 +138,7 @@ export const watches: readonly Transcript[] = [
       cancel('s', 1),
       read('s', 1),
       noted('not handed out again', create('s', { key: 'a' })),
-      noted('but may be asked for', create('s', { key: 'a', watch_id: 1 })),
+      noted('but may be requested', create('s', { key: 'a', watch_id: 1 })),
       read('s', 2),
       cancel('s', 7),
       read('s', 1),
@@ -155,7 +155,7 @@ export const watches: readonly Transcript[] = [
     ],
   },
   {
-    name: 'watch: refusals leave the stream alive',
+    name: 'watch: errors leave the stream alive',
     anywhere: true,
     steps: [
       put('x', '1'),
@@ -222,7 +222,7 @@ export const watches: readonly Transcript[] = [
     steps: [
       open('s'),
       noted(
-        'asked for by the watch: long intervals, so nothing comes',
+        'requested by the watch: long intervals, so nothing comes',
         create('s', { key: 'a', progress_notify: true }),
       ),
       read('s', 1),
@@ -239,7 +239,7 @@ export const watches: readonly Transcript[] = [
       create('s', { key: 'b' }),
       read('s', 1),
       progress('s'),
-      noted('one answer for all', read('s', 1)),
+      noted('one response for all', read('s', 1)),
       range('a'),
     ],
   },

@@ -30,7 +30,7 @@ export const writes: readonly Transcript[] = [
     ],
   },
   {
-    name: 'put: refusals',
+    name: 'put: errors',
     anywhere: true,
     steps: [
       put('', 'v'),

@@ -14,7 +14,7 @@ function make(): Seen {
   const done: string[] = [];
   const powers: FailpointPowers = {
     die: (code) => void done.push(`die ${code}`),
-    holdThread: (ms) => void done.push(`hold ${ms}`),
+    blockThread: (ms) => void done.push(`hold ${ms}`),
     chance: () => 0,
   };
   return { failpoints: new ArmedFailpoints(logger, powers), logger, done };

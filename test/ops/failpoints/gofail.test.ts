@@ -6,7 +6,7 @@ import { openGofail } from '../../../src/ops/index.ts';
 import { MemoryLogger } from '../../support/memory-logger.ts';
 
 const logger = new MemoryLogger();
-const failpoints = new ArmedFailpoints(logger, { die: () => {}, holdThread: () => {}, chance: () => 0 });
+const failpoints = new ArmedFailpoints(logger, { die: () => {}, blockThread: () => {}, chance: () => 0 });
 const server = await FailpointServer.listen('127.0.0.1:0', failpoints, logger);
 
 afterEach(() => {
