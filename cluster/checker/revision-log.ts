@@ -41,9 +41,7 @@ export class RevisionLog {
     const known = this.#events.get(revision);
     if (known !== undefined) {
       if (markOf(known) !== markOf(events)) {
-        this.disagreements.add(
-          `${watcher} received ${text(events)} at revision ${revision}, others ${text(known)}`,
-        );
+        this.disagreements.add(`${watcher} received ${text(events)} at revision ${revision}, others ${text(known)}`);
       }
       return;
     }

@@ -52,7 +52,11 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
     for (const plan of plans) members.push(startMember(plan, ports, plans.length === 1));
     if (members.length > 1) await sharePeerUrls(members, plans);
     await Promise.all(members.map(({ ready }) => ready));
-    return new EmbeddedServer(members, { endpoints: plans.flatMap((plan) => plan.advertiseClientUrls), dataDir, release });
+    return new EmbeddedServer(members, {
+      endpoints: plans.flatMap((plan) => plan.advertiseClientUrls),
+      dataDir,
+      release,
+    });
   } catch (error) {
     await release();
     throw error;

@@ -6,7 +6,7 @@
  */
 
 import { Status } from '../base/index.ts';
-import type { MetricRegistry, Observe, CounterSeries } from './metric-registry.ts';
+import type { CounterSeries, MetricRegistry, Observe } from './metric-registry.ts';
 
 /** The values of the label grpc_code, in the order of the codes. */
 const CODE_NAMES: Readonly<Record<Status, string>> = {

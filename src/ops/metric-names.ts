@@ -79,11 +79,11 @@ export const LIVE: Readonly<Record<keyof Live, Reading>> = {
   defragmenting: gauge('etcd_disk_defrag_inflight', '1 while the store is being defragmented, else 0.'),
   quotaBytes: gauge('etcd_server_quota_backend_bytes', 'Size at which the store takes no more writes.'),
   memoryBytes: gauge('watchraft_data_memory_bytes', 'Memory that keys, revisions and leases take.'),
-  memoryQuotaBytes: gauge('watchraft_data_memory_quota_bytes', 'Memory of keys, revisions and leases at which writes are rejected.'),
-  dataHeapBytes: gauge(
-    'watchraft_data_heap_bytes',
-    "The data's memory in Node's heap: the ends of very long keys.",
+  memoryQuotaBytes: gauge(
+    'watchraft_data_memory_quota_bytes',
+    'Memory of keys, revisions and leases at which writes are rejected.',
   ),
+  dataHeapBytes: gauge('watchraft_data_heap_bytes', "The data's memory in Node's heap: the ends of very long keys."),
   dataHeapQuotaBytes: gauge(
     'watchraft_data_heap_quota_bytes',
     'Heap use of very long keys at which writes are rejected.',

@@ -10,14 +10,10 @@ import type { MetricRegistry } from './metric-registry.ts';
 
 export function registerProcessMetrics(registry: MetricRegistry): void {
   const startedSeconds = performance.timeOrigin / 1000;
-  registry.reading(
-    'counter',
-    { name: 'process_cpu_seconds_total', help: 'CPU time used by the process.' },
-    () => {
-      const { user, system } = process.cpuUsage();
-      return (user + system) / 1e6;
-    },
-  );
+  registry.reading('counter', { name: 'process_cpu_seconds_total', help: 'CPU time used by the process.' }, () => {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1e6;
+  });
   registry.reading('gauge', { name: 'process_max_fds', help: 'Limit of open file descriptors.' }, descriptorLimit);
   registry.reading('gauge', { name: 'process_open_fds', help: 'Open file descriptors.' }, descriptorsOpen);
   registry.reading('gauge', { name: 'process_resident_memory_bytes', help: 'Memory of the process in RAM.' }, () =>

@@ -25,7 +25,10 @@ interface HttpResult {
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
-async function send({ endpoint }: ServerProcess, { method, path, headers = {}, body }: HttpRequest): Promise<HttpResult> {
+async function send(
+  { endpoint }: ServerProcess,
+  { method, path, headers = {}, body }: HttpRequest,
+): Promise<HttpResult> {
   const response = await fetch(`http://${endpoint}${path}`, {
     method,
     headers,

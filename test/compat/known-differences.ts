@@ -1,6 +1,6 @@
 /**
- * Every case in which watchraft may respond otherwise than etcd. docs/compatibility.md lists those of the newest etcd for
- * users.
+ * Every case in which watchraft may respond otherwise than etcd. docs/compatibility.md lists those of the newest etcd
+ * for users.
  *
  * The references are Debian's etcd 3.4 and etcd 3.7 (vitest.config.ts). Some differences
  * are those of old versions only.

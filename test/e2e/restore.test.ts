@@ -75,8 +75,8 @@ async function withRestored(
 }
 
 /**
- * The name of one more, a learner. It is rejected until the called member reaches all others, and that there is a leader
- * does not say so.
+ * The name of one more, a learner. It is rejected until the called member reaches all others, and that there is a
+ * leader does not say so.
  */
 async function learnerOf(cluster: LocalCluster): Promise<string> {
   for (;;) {

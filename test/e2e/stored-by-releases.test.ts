@@ -4,8 +4,8 @@
  *     testdata/store-1.tar.gz    a data directory of format 1, as its member left it when it was killed
  *     testdata/store-1.json      what a client had found in it before
  *
- * To add the two files of a release: WATCHRAFT_KEEP_STORE=NAME npx vitest run test/e2e/stored-by-releases.test.ts, in a work
- * tree of it.
+ * To add the two files of a release: WATCHRAFT_KEEP_STORE=NAME npx vitest run test/e2e/stored-by-releases.test.ts, in a
+ * work tree of it.
  */
 
 import { execFileSync } from 'node:child_process';

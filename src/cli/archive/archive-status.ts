@@ -58,7 +58,9 @@ function statusOf({ target, manifest, heartbeat, catalog, bytes, problems }: Arc
   };
 }
 
-type ArchiveStatus = ReturnType<typeof statusOf> & { readonly verified: { files: number; isDecoded: boolean } | undefined };
+type ArchiveStatus = ReturnType<typeof statusOf> & {
+  readonly verified: { files: number; isDecoded: boolean } | undefined;
+};
 
 function textOf(status: ArchiveStatus): string {
   const { archiver, lagSeconds, ranges, gaps, verified } = status;

@@ -8,7 +8,16 @@ import type { ClientReport, ClientsReport, ExpensiveRequest } from '../../rpc/in
 import { runCommand } from '../archive/command.ts';
 import type { ProgramIo, Screen } from '../program-io.ts';
 import { sizeText } from '../snapshot/snapshot-status.ts';
-import { type TextColumn, countText, fetchReport, jsonLine, keyField, keyText, nameText, tableLines } from './report.ts';
+import {
+  countText,
+  fetchReport,
+  jsonLine,
+  keyField,
+  keyText,
+  nameText,
+  type TextColumn,
+  tableLines,
+} from './report.ts';
 
 const REFRESH_MS = 1000;
 const DEADLINE_MS = 5000;

@@ -17,7 +17,7 @@ import { runCommand } from '../archive/command.ts';
 import type { ProgramIo } from '../program-io.ts';
 import { replicaCopy } from '../snapshot/replica-copy.ts';
 import { sizeText } from '../snapshot/snapshot-status.ts';
-import { type TextColumn, countText, fetchReport, jsonLine, keyField, keyText, tableLines } from './report.ts';
+import { countText, fetchReport, jsonLine, keyField, keyText, type TextColumn, tableLines } from './report.ts';
 
 const DEADLINE_MS = 120_000;
 

@@ -58,7 +58,10 @@ const CHANNEL_OPTIONS: ChannelOptions = {
   'grpc-node.flow_control_window': 1024 * 1024,
 };
 
-/** Loopback and unspecified addresses, and names for them. They bypass an HTTP proxy, which would connect to its own host. */
+/**
+ * Loopback and unspecified addresses, and names for them. They bypass an HTTP proxy, which would connect to its own
+ * host.
+ */
 const LOCAL_ADDRESS = /^(?:(?:::ffff:)?127\.[\d.]+|0\.0\.0\.0|[0:]+1?)$/i;
 const LOCAL_NAME = /(?:^|\.)localhost\.?$/i;
 

@@ -53,7 +53,13 @@ const FORGOTTEN: readonly Flag[] = [
 export const OLDER: readonly Flag[] = [
   used('debug', 'boolean', 'false', 'Log at the level debug.'),
   idle('experimental-initial-corrupt-check', 'boolean', 'false', 'Check the store at the start.', 'always so'),
-  idle('experimental-enable-lease-checkpoint', 'boolean', 'false', 'Checkpoint the remaining TTLs of leases.', 'always so'),
+  idle(
+    'experimental-enable-lease-checkpoint',
+    'boolean',
+    'false',
+    'Checkpoint the remaining TTLs of leases.',
+    'always so',
+  ),
   idle('experimental-enable-lease-checkpoint-persist', 'boolean', 'false', 'The same on disk.', 'always so'),
   idle(
     'experimental-compact-hash-check-enabled',

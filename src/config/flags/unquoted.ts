@@ -1,5 +1,6 @@
 /**
- * Values as people paste them. Docker's env files and the arguments in manifests are taken literally, so quotes around a value and the CR of a Windows line end become part of it. Word processors make quotes typographic.
+ * Values as people paste them. Docker's env files and the arguments in manifests are taken literally, so quotes around
+ * a value and the CR of a Windows line end become part of it. Word processors make quotes typographic.
  */
 
 const QUOTED = /^(?:(["']).*\1|[“”„«].*[“”»]|[‘’‚].*[‘’])$/s;

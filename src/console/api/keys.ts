@@ -5,7 +5,7 @@
 import { type Signal, signal } from '@preact/signals';
 import { type Key, prefixEnd } from '../text/bytes.ts';
 import { ApiError, call } from './call.ts';
-import type { Children, ResponseHeader, JsonKeyValue, Leaf } from './types.ts';
+import type { Children, JsonKeyValue, Leaf, ResponseHeader } from './types.ts';
 
 export interface KeyVersion {
   readonly key: Key;
@@ -65,7 +65,11 @@ export async function search(prefix: Key, text: Key, ending: AbortSignal): Promi
 const OUT_OF_RANGE = 11;
 
 /** The previous version of a key-value, or the reason why there is none. */
-export async function earlier({ key, modRevision, version }: KeyVersion): Promise<KeyVersion | 'created' | 'compacted'> {
+export async function earlier({
+  key,
+  modRevision,
+  version,
+}: KeyVersion): Promise<KeyVersion | 'created' | 'compacted'> {
   if (version <= 1) return 'created';
   try {
     return (await read(key, modRevision - 1)) ?? 'created';

@@ -13,7 +13,9 @@ const KUBERNETES = 'k8s\0';
 /** Messages within messages; what lies deeper is shown as bytes. */
 const DEPTH_MAX = 12;
 
-type MessageField = { readonly number: number; readonly value: string } | { readonly number: number; readonly bytes: Key };
+type MessageField =
+  | { readonly number: number; readonly value: string }
+  | { readonly number: number; readonly bytes: Key };
 
 /** Undefined: it is no protobuf. */
 export function unknownMessage(bytes: Key): string | undefined {

@@ -75,8 +75,8 @@ function Alarms({ cluster: { members } }: { readonly cluster: Cluster }) {
     <>
       {full !== '' && (
         <Banner tone="bad" title={`The store of ${full} has reached its quota: writes are rejected`}>
-          <a href={linkTo('usage')}>See the largest prefixes.</a> Compact the history, defragment every
-          member, then disarm the alarm. If the keys themselves need more, raise <code>--quota-backend-bytes</code> first.
+          <a href={linkTo('usage')}>See the largest prefixes.</a> Compact the history, defragment every member, then
+          disarm the alarm. If the keys themselves need more, raise <code>--quota-backend-bytes</code> first.
           <pre>{'etcdctl compact REVISION\netcdctl defrag --cluster\netcdctl alarm disarm'}</pre>
         </Banner>
       )}

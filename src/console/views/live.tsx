@@ -8,7 +8,7 @@ import { useEffect } from 'preact/hooks';
 import { ApiError, callStream, needsLogIn, PERMISSION_DENIED, reasonOf, wantsNewToken } from '../api/call.ts';
 import { type KeyVersion, keyVersionOf, rangeFields } from '../api/keys.ts';
 import { isVisible } from '../api/poll.ts';
-import type { ResponseHeader, JsonKeyValue } from '../api/types.ts';
+import type { JsonKeyValue, ResponseHeader } from '../api/types.ts';
 import { Command, Copy, commandFor } from '../parts/copy.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Banner, Empty } from '../parts/notice.tsx';
@@ -198,7 +198,8 @@ async function follow(watched: Watched, state: StreamState, signal: AbortSignal)
       for (const { type, kv } of response.events ?? []) {
         waiting.push({ number: number++, isDelete: type === 'DELETE', kv: keyVersionOf(kv) });
       }
-      // While history is sent, the header is ahead of the events. So it counts only for a watch without a start revision.
+      // While history is sent, the header is ahead of the events. So it counts only for a watch without a start
+      // revision.
       const last = response.events?.at(-1);
       if (last !== undefined) next.value = Number(last.kv.mod_revision) + 1;
       else if (next.value === 0) next.value = Number(response.header?.revision ?? 0) + 1;

@@ -1,6 +1,7 @@
 /**
  * Replaces the corrupt or missing store of a cluster member by the state of another member. The member's log must be
- * intact, because it has what the member has promised. A single member has no peer to copy from, and reports the corruption.
+ * intact, because it has what the member has promised. A single member has no peer to copy from, and reports the
+ * corruption.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -234,9 +234,7 @@ describe('watches', () => {
     expect(judged(watcherWith(2, 3))).toEqual([]);
     expect(judged(watcherWith(4, 9))).toEqual([]);
     expect(judged(watcherWith(3, 3))).toEqual(['w: got progress to revision 3 after an event of revision 4']);
-    expect(judged(watcherWith(2, 4))).toEqual([
-      'w: got progress to revision 4, and then an event of revision 4',
-    ]);
+    expect(judged(watcherWith(2, 4))).toEqual(['w: got progress to revision 4, and then an event of revision 4']);
   });
 
   test('a watch that ended', () => {

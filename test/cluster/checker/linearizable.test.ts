@@ -30,13 +30,20 @@ describe('histories that are linearizable', () => {
       read('k', 'b', [3, 4]),
       read('k', 'a', [5, 6]),
     ],
-    'an unacknowledged put that never takes effect': [unacknowledged(put('k', 'a', [0, 0])), read('k', undefined, [1, 2])],
+    'an unacknowledged put that never takes effect': [
+      unacknowledged(put('k', 'a', [0, 0])),
+      read('k', undefined, [1, 2]),
+    ],
     'an unacknowledged put that only a delete has felt': [
       unacknowledged(put('k', 'a', [0, 0])),
       del('k', true, [1, 2]),
       read('k', undefined, [3, 4]),
     ],
-    'an unacknowledged delete': [put('k', 'a', [0, 1]), unacknowledged(del('k', false, [2, 2])), read('k', undefined, [3, 4])],
+    'an unacknowledged delete': [
+      put('k', 'a', [0, 1]),
+      unacknowledged(del('k', false, [2, 2])),
+      read('k', undefined, [3, 4]),
+    ],
     'a swap, and one that came too late': [
       put('k', 'a', [0, 1]),
       swap('k', ['a', 'b'], { swapped: true }, [2, 8]),
