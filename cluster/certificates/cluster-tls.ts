@@ -17,12 +17,12 @@ export interface ClusterTls {
 
 /** Writes new files below the directory. They are valid for a day. `hosts` are the members' hosts. */
 export async function makeClusterTls(directory: string, hosts: readonly string[]): Promise<ClusterTls> {
-  const authority = await Authority.make('local cluster');
+  const ca = await Authority.make('local cluster');
   const member = await ca.issue({ commonName: 'member', hosts, ownKey: true });
   const client = await ca.issue({ commonName: 'root', ownKey: true });
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const files = {
-    'ca.pem': authority.cert,
+    'ca.pem': ca.cert,
     'member.pem': member.cert,
     'member.key': member.key,
     'client.pem': client.cert,
@@ -35,5 +35,5 @@ export async function makeClusterTls(directory: string, hosts: readonly string[]
     `--${prefix}trusted-ca-file=${join(directory, 'ca.pem')}`,
     `--${prefix}client-cert-auth`,
   ];
-  return { flags: [...flagsOf(''), ...flagsOf('peer-')], client: { ca: authority.cert, ...client } };
+  return { flags: [...flagsOf(''), ...flagsOf('peer-')], client: { ca: ca.cert, ...client } };
 }
