@@ -15,8 +15,8 @@ export class EmbeddedMember {
   /** Resolves when the member has stopped: to the error that has ended it, or to undefined after `end`. */
   readonly ended: Promise<Error | undefined>;
 
-  /** `transfersLeadership`: whether there are other members that keep running when this one ends. */
-  constructor(config: ServerConfig, logger: Logger, transfersLeadership: boolean) {
+  /** `handsOver`: whether there are other members that keep running when this one ends. */
+  constructor(config: ServerConfig, logger: Logger, handsOver: boolean) {
     // Signals are for the program around it.
     this.#ending = new ShutdownReason(logger, []);
     let booted: (node: Node) => void = () => undefined;
@@ -27,7 +27,7 @@ export class EmbeddedMember {
     const isServing = new Promise<void>((resolve) => {
       serving = resolve;
     });
-    const host = { logger, env: {}, ending: this.#ending, booted, serving, transfersLeadership, outlivesServer: true };
+    const host: Host = { logger, env: {}, ending: this.#ending, booted, serving, handsOver, outlivesServer: true };
     this.ended = runHolding(config, host).then(
       () => undefined,
       (error: unknown) => (error instanceof Error ? error : new Error(String(error))),
