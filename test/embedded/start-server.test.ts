@@ -1,6 +1,6 @@
 /** Servers inside of a program: what they are given, what they leave alone, and what is left of them. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, readlinkSync } from 'node:fs';
 import { mkdir, symlink } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { type Client, connect, type TransportOptions, textOf } from '../../src/c
 import { type RunningServer, type ServerOptions, startServer } from '../../src/embedded/index.ts';
 import { plansOf } from '../../src/embedded/plan.ts';
 import { HeldPorts } from '../../src/embedded/ports.ts';
+import { MembershipChanges } from '../../src/node/membership/membership-changes.ts';
 import { takePorts } from '../support/ports.ts';
 import { runProgram } from '../support/run-program.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
@@ -32,6 +33,13 @@ test('several servers at a time are independent, and leave nothing behind', asyn
   expect(servers.map(({ dataDir }) => existsSync(dataDir))).toEqual([false, false, false]);
 });
 
+test.runIf(process.platform === 'linux')('closed servers do not accumulate descriptors of /proc', async () => {
+  for (let i = 0; i < 2; i++) await (await startServer()).close();
+  const open = readdirSync('/proc/self/fd').map((name) => `/proc/self/fd/${name}`);
+  const schedstats = open.filter((path) => existsSync(path) && readlinkSync(path).endsWith('/schedstat'));
+  expect(schedstats.length).toBeLessThanOrEqual(1);
+});
+
 test('the process is not changed', async () => {
   vi.stubEnv('ETCD_NAME', 'of-the-environment');
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -49,6 +57,16 @@ test('the process is not changed', async () => {
     expect((await clientOf(server).memberList()).members).toMatchObject([{ name: 'default' }]);
   }
   expect(state()).toEqual(before);
+});
+
+test('members that stop together do not transfer leadership', async () => {
+  const handOver = vi.spyOn(MembershipChanges.prototype, 'handOver');
+  onTestFinished(() => handOver.mockRestore());
+  await (await startServer({ members: 3 })).close();
+  expect(handOver).not.toHaveBeenCalled();
+  // A single one may belong to a cluster that keeps running.
+  await (await startServer()).close();
+  expect(handOver).toHaveBeenCalled();
 });
 
 test('closing several times is harmless', async () => {
