@@ -157,7 +157,7 @@ export class AuditFile {
 }
 
 /** Ends a line that a crash or a full disk has cut, so that it does not spoil the next one. */
-async function openFile({ path, rotation, clock }: AuditFileOptions): Promise<OpenFile> {
+async function openFile({ path, rotation, clock, logger }: AuditFileOptions): Promise<OpenFile> {
   const handle = await open(path, 'a+', 0o600);
   try {
     const stats = await handle.stat();
@@ -165,7 +165,9 @@ async function openFile({ path, rotation, clock }: AuditFileOptions): Promise<Op
     const last = Buffer.of(NEWLINE);
     if (stats.size > 0) await handle.read(last, 0, 1, stats.size - 1);
     if (last[0] !== NEWLINE) await handle.write('\n');
-    return { handle, rotating: new LogFile(path, rotation, () => clock.wall()) };
+    const onCleanupError = (error: unknown): void =>
+      logger.warn('cannot clean up after rotating the audit log', { error });
+    return { handle, rotating: new LogFile(path, rotation, () => clock.wall(), onCleanupError) };
   } catch (error) {
     await handle.close();
     throw error;

@@ -17,6 +17,7 @@ function read(): Readonly<Record<string, string>> {
   try {
     return JSON.parse(readFileSync(new URL('../callers.json', import.meta.url), 'utf8')) as Record<string, string>;
   } catch {
+    // The sources have no table. A log call must not throw, so any other error also leaves the lines unmapped.
     return {};
   }
 }

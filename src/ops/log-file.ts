@@ -44,12 +44,15 @@ export class LogFile {
   readonly #path: string;
   readonly #rotation: LogRotation;
   readonly #wall: () => number;
+  readonly #onCleanupError: (error: unknown) => void;
   #bytes: number;
 
-  constructor(path: string, rotation: LogRotation, wall: () => number) {
+  /** `onCleanupError` is called if an old file cannot be removed or compressed. The rotation succeeds anyway. */
+  constructor(path: string, rotation: LogRotation, wall: () => number, onCleanupError: (error: unknown) => void) {
     this.#path = path;
     this.#rotation = rotation;
     this.#wall = wall;
+    this.#onCleanupError = onCleanupError;
     this.#bytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   }
 
@@ -67,11 +70,12 @@ export class LogFile {
     renameSync(this.#path, kept);
     try {
       this.#removeOld();
-    } catch {
-      // The new file is needed anyway. The next rotation tries again.
+    } catch (error) {
+      // The next rotation tries again.
+      this.#onCleanupError(error);
     }
     // In the background. If compressing fails, the file stays as it is.
-    if (this.#rotation.isCompressed) void compress(kept).catch(() => undefined);
+    if (this.#rotation.isCompressed) compress(kept).catch(this.#onCleanupError);
     return true;
   }
 

@@ -199,7 +199,11 @@ const STANDARD: ReadonlyMap<string, number> = new Map([
 function openOutput(name: string, rotation: LogRotation | undefined, wall: () => number): LogOutput {
   const descriptor = STANDARD.get(name);
   const stream = destination({ dest: descriptor ?? name, sync: true });
-  const file = descriptor === undefined && rotation !== undefined ? new LogFile(name, rotation, wall) : undefined;
+  // Not into the log, which is in the middle of a line then. Unlike writeSync, console.error never throws.
+  const onCleanupError = (error: unknown): void =>
+    console.error(`cannot clean up after rotating the log ${name}: ${messageOf(error)}`);
+  const file =
+    descriptor === undefined && rotation !== undefined ? new LogFile(name, rotation, wall, onCleanupError) : undefined;
   let said = false;
   const complain = (error: unknown): void => {
     if (said || descriptor === 2) return;

@@ -50,9 +50,8 @@ function descriptorsOpen(): number | Promise<number> {
 }
 
 async function listedDescriptors(): Promise<number> {
-  const listed = await readdir('/proc/self/fd').catch(() => undefined);
   // The one that was open for the list is not counted.
-  return listed === undefined ? 0 : listed.length - 1;
+  return await readdir('/proc/self/fd').then(({ length }) => length - 1, zeroIfMissing);
 }
 
 /** How many files and connections this process may open; 0 if unknown. */
@@ -74,7 +73,11 @@ function orZero(read: () => number): number {
   try {
     return read();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
-    throw error;
+    return zeroIfMissing(error);
   }
+}
+
+function zeroIfMissing(error: unknown): number {
+  if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
+  throw error;
 }

@@ -2,9 +2,9 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { createLogger, type LogRotation } from '../../src/ops/index.ts';
-import { LogFile } from '../../src/ops/log-file.ts';
+import { keptName, LogFile } from '../../src/ops/log-file.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 
 const ROTATION: LogRotation = { bytesMax: 1000, daysMax: 0, filesMax: 0, isCompressed: false, isLocalTime: false };
@@ -78,17 +78,34 @@ test('old files can be compressed', async () => {
 
 test('a full file that somebody has removed is followed by a new one', async () => {
   await withTemporaryDirectory(async (directory) => {
-    const file = new LogFile(join(directory, 'etcd.log'), ROTATION, () => 0);
+    const file = new LogFile(join(directory, 'etcd.log'), ROTATION, () => 0, expect.unreachable);
     expect([file.rotateIfFull(600), file.rotateIfFull(600)]).toEqual([false, true]);
   });
 });
 
-test('an old file that cannot be removed does not stop the rotation', async () => {
+test('an old file that cannot be removed is reported, and does not stop the rotation', async () => {
+  const stderr = vi.spyOn(console, 'error').mockReturnValue();
+  onTestFinished(() => stderr.mockRestore());
   await withTemporaryDirectory(async (directory) => {
     mkdirSync(join(directory, 'etcd-2020-01-01T00-00-00.000.log'));
     const names = await logged(directory, { filesMax: 1 });
     expect(names).toHaveLength(3);
     expect(names).toContain('etcd.log');
+    expect(stderr).toHaveBeenCalledWith(expect.stringMatching(/^cannot clean up after rotating the log .*etcd-2020/));
+  });
+});
+
+test('a file that cannot be compressed is reported, and stays as it is', async () => {
+  await withTemporaryDirectory(async (directory) => {
+    const path = join(directory, 'etcd.log');
+    const kept = keptName(path, 0, false);
+    writeFileSync(path, 'old');
+    mkdirSync(`${kept}.tmp`);
+    const error = await new Promise((resolve) => {
+      new LogFile(path, { ...ROTATION, isCompressed: true }, () => 0, resolve).rotateIfFull(ROTATION.bytesMax);
+    });
+    expect(error).toMatchObject({ code: 'EISDIR' });
+    expect(readFileSync(kept, 'utf8')).toBe('old');
   });
 });
 
