@@ -60,6 +60,9 @@ test('a member that is not in the records does not begin a cluster of its own', 
   await expect(found(RECORDS, '--initial-advertise-peer-urls=http://10.0.0.3:2380')).rejects.toThrow(
     /none of the SRV records \(http:.*\) is this member: --initial-advertise-peer-urls=http:\/\/10\.0\.0\.3:2380/,
   );
+  await expect(found(RECORDS, '--initial-advertise-peer-urls=http://n3.example.org:2380')).rejects.toThrow(
+    /is this member: .*Failed lookups: .*ENOTFOUND n3\.example\.org/,
+  );
   await expect(found({})).rejects.toThrow(
     /no SRV record names a member \(_etcd-server-ssl\._tcp\.example\.org: .*ENOTFOUND/,
   );

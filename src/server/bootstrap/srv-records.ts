@@ -49,13 +49,21 @@ export async function membersInDns(
   if (urls.length === 0) throw new Error(`no SRV record names a member (${problems.join('; ')})`);
   // Every member has to come to the same list, in whatever order its records come.
   const known = [...new Set(urls)].sort();
-  const ownHostPorts = new Set((await Promise.all(own.peerUrls.map((url) => hostPortsOf(url, resolver)))).flat());
+  // A host that has no address yet is no error, unless that keeps this member from finding itself.
+  const failedLookups = new Set<string>();
+  const addressesOf = (host: string): Promise<readonly string[]> =>
+    resolver.addressesOf(host).catch((error: unknown) => {
+      failedLookups.add(messageOf(error));
+      return [];
+    });
+  const ownHostPorts = new Set((await Promise.all(own.peerUrls.map((url) => hostPortsOf(url, addressesOf)))).flat());
   const isOwn = await Promise.all(
-    known.map(async (url) => (await hostPortsOf(url, resolver)).some((hostPort) => ownHostPorts.has(hostPort))),
+    known.map(async (url) => (await hostPortsOf(url, addressesOf)).some((hostPort) => ownHostPorts.has(hostPort))),
   );
   if (!isOwn.includes(true)) {
+    const lookups = failedLookups.size === 0 ? '' : `. Failed lookups: ${[...failedLookups].join('; ')}`;
     throw new Error(
-      `none of the SRV records (${known.join(', ')}) is this member: --initial-advertise-peer-urls=${own.peerUrls.join(',')}`,
+      `none of the SRV records (${known.join(', ')}) is this member: --initial-advertise-peer-urls=${own.peerUrls.join(',')}${lookups}`,
     );
   }
   const ownUrls = known.filter((_, at) => isOwn[at]);
@@ -67,9 +75,9 @@ export async function membersInDns(
 }
 
 /** 'http 10.0.0.1 2380', for each address of the host; and one with its name, which needs no lookup. */
-async function hostPortsOf(url: string, resolver: Resolver): Promise<readonly string[]> {
+async function hostPortsOf(url: string, addressesOf: Resolver['addressesOf']): Promise<readonly string[]> {
   const { protocol, hostname, port } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, '');
-  const found = isIP(host) === 0 ? await resolver.addressesOf(host).catch(() => []) : [];
+  const found = isIP(host) === 0 ? await addressesOf(host) : [];
   return [host, ...found].map((address) => `${protocol} ${address} ${port}`);
 }
