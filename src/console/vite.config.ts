@@ -19,6 +19,7 @@ const BUNDLED = [
   'preact',
   '@preact/signals',
   '@preact/signals-core',
+  'diff',
   'uplot',
   '@fontsource-variable/geist',
   '@fontsource-variable/geist-mono',
