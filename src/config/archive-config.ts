@@ -8,7 +8,7 @@ import { unquoted } from './flags/unquoted.ts';
 import { isSecure } from './flags/url.ts';
 import type { Runtime } from './flags/usage.ts';
 import { type ConfigSources, serverConfigOf, type UpstreamConfig } from './replica-config.ts';
-import { readReplicaFlags } from './replica-flags.ts';
+import { ownVariableOf, readReplicaFlags } from './replica-flags.ts';
 
 export const ARCHIVE_USAGE = `Usage:
 
@@ -72,7 +72,7 @@ export function archiveConfig(argv: readonly string[], runtime: Runtime, sources
   const given = (names: readonly (typeof UPSTREAM_FLAGS | typeof MEMBER_FLAGS)[number][]): string[] =>
     names.flatMap((name) => flags.all(name).map((value) => `--${name}=${value}`));
   const text = (name: (typeof OWN_FLAGS)[number] | 'upstream'): string =>
-    flags.text(name) ?? unquoted(environment[`WATCHRAFT_${name.toUpperCase().replaceAll('-', '_')}`] ?? '');
+    flags.text(name) ?? unquoted(environment[ownVariableOf(name)] ?? '');
   const span = (name: (typeof OWN_FLAGS)[number], initial: string): number => {
     const ms = parseSpan(text(name) || initial);
     if (ms !== undefined && ms >= INTERVAL_MS_MIN) return ms;

@@ -2,6 +2,7 @@
 
 import type { TransportOptions } from '../client/index.ts';
 import type { CommandFlags } from './command-flags.ts';
+import { splitUser } from './flags/flag-value.ts';
 import { ConfigError } from './flags/note.ts';
 import type { ConfigSources } from './replica-config.ts';
 
@@ -30,7 +31,7 @@ export function connectionOf(
 function credentialsOf(user: string | undefined, password: string | undefined): TransportOptions['credentials'] {
   if (user === undefined) return undefined;
   if (password !== undefined) return { name: user, password };
-  const colon = user.indexOf(':');
-  if (colon < 0) throw new ConfigError('--user needs a password, after a colon or in --password');
-  return { name: user.slice(0, colon), password: user.slice(colon + 1) };
+  const inline = splitUser(user);
+  if (inline === undefined) throw new ConfigError('--user needs a password, after a colon or in --password');
+  return inline;
 }

@@ -1,6 +1,7 @@
 /** The flags for members that find each other. */
 
 import type { FlagFile } from '../tls/index.ts';
+import { splitUser } from './flags/flag-value.ts';
 import { ConfigError } from './flags/note.ts';
 import type { Settings } from './flags/settings.ts';
 
@@ -62,10 +63,11 @@ function credentials(settings: Settings): ClusterDiscovery['credentials'] {
   const user = settings.text('discovery-user');
   if (user === '') return undefined;
   const given = settings.text('discovery-password');
-  const at = user.indexOf(':');
   if (given !== '') return { name: user, password: given };
-  if (at < 0) throw new ConfigError('--discovery-user needs a password: user:password, or --discovery-password');
-  return { name: user.slice(0, at), password: user.slice(at + 1) };
+  const inline = splitUser(user);
+  if (inline === undefined)
+    throw new ConfigError('--discovery-user needs a password: user:password, or --discovery-password');
+  return inline;
 }
 
 function tls(settings: Settings): DiscoveryTls | undefined {

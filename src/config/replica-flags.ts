@@ -9,8 +9,9 @@ import type { UpstreamUser } from '../replica/index.ts';
 import type { CredentialFiles, FlagFile } from '../tls/index.ts';
 import type { Environment } from './flags/environment.ts';
 import { variableOf } from './flags/flag-table.ts';
-import { parseValue } from './flags/flag-value.ts';
+import { parseValue, splitUser } from './flags/flag-value.ts';
 import { ConfigError } from './flags/note.ts';
+import { unquoted } from './flags/unquoted.ts';
 import { parseUrl, ValueError } from './flags/url.ts';
 
 export const REPLICA_USAGE = `Usage:
@@ -88,8 +89,9 @@ export function readReplicaFlags(
   readFile: (path: string) => string,
 ): ReplicaFlags {
   const { own } = separate(argv);
-  const text = (flag: OwnFlag): string =>
-    own.get(flag)?.at(-1) ?? environment[`WATCHRAFT_${flag.toUpperCase().replaceAll('-', '_')}`] ?? '';
+  // Prefixes and passwords are taken exactly as they are given.
+  const exact = (flag: OwnFlag): string => own.get(flag)?.at(-1) ?? environment[ownVariableOf(flag)] ?? '';
+  const text = (flag: OwnFlag): string => unquoted(exact(flag));
   const endpoints = endpointsOf(text('upstream'));
   const hasTls = endpoints.some((url) => url.startsWith('https:'));
   const file = (flag: OwnFlag): FlagFile | undefined => {
@@ -100,11 +102,11 @@ export function readReplicaFlags(
   return {
     endpoints,
     // A key is bytes; the typed text is UTF-8.
-    prefixes: (own.get('prefix') ?? [text('prefix')])
+    prefixes: (own.get('prefix') ?? [exact('prefix')])
       .filter((prefix) => prefix !== '')
       .map((prefix) => keyOf(Buffer.from(prefix))),
     copiesHistory: switchOf('copy-history', text('copy-history')),
-    credentials: credentialsOf(text('upstream-user'), text('upstream-password-file'), environment, readFile),
+    credentials: credentialsOf(exact('upstream-user'), text('upstream-password-file'), environment, readFile),
     files: {
       cert: file('upstream-cert-file'),
       key: file('upstream-key-file'),
@@ -113,6 +115,9 @@ export function readReplicaFlags(
     rest: sharedFlags(argv, environment),
   };
 }
+
+/** 'upstream-user' -> 'WATCHRAFT_UPSTREAM_USER' */
+export const ownVariableOf = (flag: string): string => `WATCHRAFT_${flag.toUpperCase().replaceAll('-', '_')}`;
 
 /** The flags that a replica shares with members, with its own defaults. deploy/health.mjs uses it too. */
 export function sharedFlags(argv: readonly string[], environment: Environment): readonly string[] {
@@ -172,15 +177,16 @@ function credentialsOf(
   environment: Environment,
   readFile: (path: string) => string,
 ): UpstreamUser | undefined {
-  if (user === '') return undefined;
-  const colon = user.indexOf(':');
-  if (colon >= 0) return { name: user.slice(0, colon), password: user.slice(colon + 1) };
+  const inline = splitUser(user);
+  if (inline !== undefined) return inline;
+  const name = unquoted(user);
+  if (name === '') return undefined;
   const password = environment['WATCHRAFT_UPSTREAM_PASSWORD'];
   if (passwordFile === '') {
     if (password === undefined) {
       throw new ConfigError('--upstream-user: a password is wanted, behind a colon or in --upstream-password-file');
     }
-    return { name: user, password };
+    return { name, password };
   }
   const read = (): string => {
     try {
@@ -192,5 +198,5 @@ function credentialsOf(
   };
   // A file that cannot be read ends the start. Later it is read again for each login.
   read();
-  return { name: user, password: read };
+  return { name, password: read };
 }

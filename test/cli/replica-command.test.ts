@@ -1,6 +1,6 @@
 /** `watchraft replica` responds to flags that do not fit with one line that names the cause. */
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { replicaCommand } from '../../src/cli/replica-command.ts';
 import { readReplicaFlags } from '../../src/config/replica-flags.ts';
 
@@ -49,6 +49,29 @@ test('flags with one dash may stand in any order', () => {
   const { endpoints, prefixes, rest } = readReplicaFlags(argv, {}, () => '');
   expect([endpoints, prefixes]).toEqual([['http://etcd-1:2379'], ['-prefixed']]);
   expect(rest.slice(-3)).toEqual(['-data-dir', 'd', '-log-level=warn']);
+});
+
+test('variables may have quotes and Windows line ends, as those of a member may', () => {
+  const environment = {
+    WATCHRAFT_UPSTREAM: '"https://etcd-1:2379"\r',
+    WATCHRAFT_UPSTREAM_TRUSTED_CA_FILE: "'ca.pem'\r",
+    WATCHRAFT_UPSTREAM_USER: 'bob\r',
+    WATCHRAFT_UPSTREAM_PASSWORD_FILE: 'password\r',
+    WATCHRAFT_COPY_HISTORY: 'true\r',
+  };
+  const read = vi.fn(() => 'secret');
+  expect(readReplicaFlags([], environment, read)).toMatchObject({
+    endpoints: ['https://etcd-1:2379'],
+    files: { trustedCas: { path: 'ca.pem' } },
+    credentials: { name: 'bob' },
+    copiesHistory: true,
+  });
+  expect(read).toHaveBeenCalledWith('password');
+  // A prefix and a password are taken as they are.
+  expect(readReplicaFlags([UPSTREAM, '--prefix="a" ', '--upstream-user=bob:x '], {}, read)).toMatchObject({
+    prefixes: ['"a" '],
+    credentials: { password: 'x ' },
+  });
 });
 
 test('--copy-history is a switch, and takes no value from the next word', () => {

@@ -46,6 +46,12 @@ export function parseValue(flag: Pick<Flag, 'type' | 'choices' | 'form'>, text: 
   }
 }
 
+/** Splits 'name:password'. Undefined if there is no colon. */
+export function splitUser(user: string): { readonly name: string; readonly password: string } | undefined {
+  const colon = user.indexOf(':');
+  return colon < 0 ? undefined : { name: user.slice(0, colon), password: user.slice(colon + 1) };
+}
+
 function known<T>(value: T | undefined, wanted: string): T {
   if (value === undefined) throw new ValueError(`parse error: ${wanted} is wanted`);
   return value;
