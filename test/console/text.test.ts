@@ -155,7 +155,7 @@ test('a protobuf message without a description is its fields by number', () => {
 });
 
 test('numbers with their units', () => {
-  expect([0, 999, 1024, 2 ** 31, 1.5 * 2 ** 30].map(size)).toEqual(['0 B', '999 B', '1 KB', '2 GB', '1.5 GB']);
+  expect([0, 999, 1024, 2 ** 31, 1.5 * 2 ** 30].map(size)).toEqual(['0 B', '999 B', '1 KiB', '2 GiB', '1.5 GiB']);
   expect([0.25, 850, 8200, 59_999, 60_000, 3_720_000, 90_000_000].map(duration)).toEqual([
     '0.25 ms',
     '850 ms',

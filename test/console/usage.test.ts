@@ -31,9 +31,9 @@ test.skipIf(!hasTools('chromium'))(
     for (const page of [usage, clients]) expect(await faultsOf(page)).toEqual([]);
 
     await usage.getByRole('link', { name: '/large/', exact: true }).click();
-    await usage.getByText('3 keys with 2.9 MB').waitFor();
+    await usage.getByText('3 keys with 2.9 MiB').waitFor();
     await usage.getByRole('link', { name: 'Keys', exact: true }).click();
-    await usage.getByRole('treeitem', { name: 'large/' }).getByText('3 · 2.9 MB').waitFor();
+    await usage.getByRole('treeitem', { name: 'large/' }).getByText('3 keys · 2.9 MiB').waitFor();
     expect(chromium.pageErrors).toEqual([]);
   },
 );

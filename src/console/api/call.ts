@@ -44,6 +44,7 @@ export async function* callStream<T>(path: string, fields: object, signal: Abort
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = '';
   for (;;) {
+    // A lost connection ends the stream. The caller reports an end that it has not caused.
     const { done, value } = await reader.read().catch(() => ({ done: true, value: undefined }));
     if (done || value === undefined) return;
     const lines = (rest + value).split('\n');

@@ -17,23 +17,23 @@ interface CopyProps {
 }
 
 export function Copy({ text, name, children }: CopyProps) {
-  const isCopied = useSignal(false);
+  const outcome = useSignal<'' | 'Copied' | 'Not copied'>('');
   useEffect(() => {
-    if (!isCopied.value) return undefined;
-    const timer = setTimeout(() => (isCopied.value = false), CONFIRMATION_MS);
+    if (outcome.value === '') return undefined;
+    const timer = setTimeout(() => (outcome.value = ''), CONFIRMATION_MS);
     return () => clearTimeout(timer);
-  }, [isCopied.value]);
+  }, [outcome.value]);
   const copy = async (): Promise<void> => {
-    isCopied.value = await copied(text);
+    outcome.value = (await copied(text)) ? 'Copied' : 'Not copied';
   };
   return (
     <>
       <button type="button" class="plain copy" title={text.slice(0, 300)} aria-label={name} onClick={() => void copy()}>
-        <Icon name={isCopied.value ? 'done' : 'copy'} />
-        {children}
+        <Icon name={outcome.value === 'Copied' ? 'done' : 'copy'} />
+        {outcome.value === 'Not copied' ? outcome.value : children}
       </button>
       <span role="status" class="unseen">
-        {isCopied.value && 'Copied'}
+        {outcome.value}
       </span>
     </>
   );

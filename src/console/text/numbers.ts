@@ -11,7 +11,7 @@ export function compact(value: number): string {
   return value < 10_000 ? whole.format(value) : short.format(value);
 }
 
-const UNITS = ['B', 'KB', 'MB', 'GB', 'TB'] as const;
+const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
 
 /** In units of 1024, as the flags count. */
 export function size(bytes: number): string {

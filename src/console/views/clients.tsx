@@ -63,7 +63,7 @@ const TRAFFIC: readonly Column<ClientUsage | ExpensiveRequest>[] = [
 const CLIENTS: readonly Column<ClientUsage>[] = [
   CLIENT,
   {
-    name: 'Mostly',
+    name: 'Top prefix and methods',
     cell: ({ prefix, requestsByMethod }) => (
       <>
         {prefix !== '' && (

@@ -237,7 +237,7 @@ function FolderItem({ folder, name, usage, depth, chosen }: FolderItemProps) {
         <span>{shown(name)}</span>
         {usage !== undefined && (
           <small aria-hidden="true">
-            {compact(usage.keys)} · {size(totalBytes(usage))}
+            {compact(usage.keys)} {usage.keys === 1 ? 'key' : 'keys'} · {size(totalBytes(usage))}
           </small>
         )}
       </button>
