@@ -23,6 +23,11 @@ const REFRESH_MS = 1000;
 const DEADLINE_MS = 5000;
 const AGENT_LENGTH_MAX = 24;
 const METHODS_SHOWN = 2;
+/** A narrower terminal gets no AGENT column, so that the figures and the keys fit. */
+const AGENT_COLUMNS_MIN = 120;
+/** Headings and blank lines, and the line of the cursor. */
+const FRAME_ROWS = 8;
+const CLIENT_ROWS_MIN = 3;
 
 const CURSOR_HOME = '\u001b[H';
 const CLEAR_LINE_END = '\u001b[K';
@@ -51,11 +56,8 @@ async function refresh(client: Client, first: ClientsReport, io: ProgramIo, scre
   let report = first;
   let problem: string[] = [];
   for (;;) {
-    const { columns, rows } = screen();
-    const lines = [...problem, ...linesOf(report, Math.max(3, rows - 8 - report.expensive.length))].slice(0, rows - 1);
-    io.out(
-      `${CURSOR_HOME}${lines.map((line) => `${line.slice(0, columns - 1)}${CLEAR_LINE_END}\n`).join('')}${CLEAR_BELOW}`,
-    );
+    const lines = screenLines(report, screen(), problem);
+    io.out(`${CURSOR_HOME}${lines.map((line) => `${line}${CLEAR_LINE_END}\n`).join('')}${CLEAR_BELOW}`);
     await sleep(REFRESH_MS);
     try {
       report = await clientsOf(client);
@@ -65,6 +67,14 @@ async function refresh(client: Client, first: ClientsReport, io: ProgramIo, scre
       problem = [`These figures are old: ${nameText(messageOf(error))}`];
     }
   }
+}
+
+/** The lines that fit on the screen. A line that is cut ends with '…', because a cut key would look like its prefix. */
+export function screenLines(report: ClientsReport, { columns, rows }: Screen, problem: readonly string[]): string[] {
+  const clients = report.clients.slice(0, Math.max(CLIENT_ROWS_MIN, rows - FRAME_ROWS - report.expensive.length));
+  return [...problem, ...linesOf({ ...report, clients }, columns >= AGENT_COLUMNS_MIN)]
+    .slice(0, rows - 1)
+    .map((line) => (line.length < columns ? line : `${line.slice(0, columns - 2)}…`));
 }
 
 function asJson({ total, clients, expensive }: ClientsReport): string {
@@ -125,14 +135,15 @@ function rangeText({ key, rangeEnd }: ExpensiveRequest): string {
   return rangeEnd === prefixEnd(key) ? `${keyText(key)} (prefix)` : `${keyText(key)} to ${keyText(rangeEnd)}`;
 }
 
-function linesOf({ total, clients, expensive }: ClientsReport, clientsMax: number = clients.length): string[] {
+function linesOf({ total, clients, expensive }: ClientsReport, showsAgent = true): string[] {
+  const isShown = ({ title }: { readonly title: string }): boolean => showsAgent || title !== 'AGENT';
   return [
     `Clients in the last 5 minutes: ${countText(total)}`,
     '',
-    ...tableLines(CLIENTS, clients.slice(0, clientsMax)),
+    ...tableLines(CLIENTS.filter(isShown), clients),
     '',
     'Most expensive requests:',
     '',
-    ...tableLines(EXPENSIVE, expensive),
+    ...tableLines(EXPENSIVE.filter(isShown), expensive),
   ];
 }
