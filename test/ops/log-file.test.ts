@@ -78,7 +78,12 @@ test('old files can be compressed', async () => {
 
 test('a full file that somebody has removed is followed by a new one', async () => {
   await withTemporaryDirectory(async (directory) => {
-    const file = new LogFile(join(directory, 'etcd.log'), ROTATION, () => 0, expect.unreachable);
+    const file = new LogFile(
+      join(directory, 'etcd.log'),
+      ROTATION,
+      () => 0,
+      (error) => expect.unreachable(String(error)),
+    );
     expect([file.rotateIfFull(600), file.rotateIfFull(600)]).toEqual([false, true]);
   });
 });
