@@ -11,8 +11,21 @@ import type { PeerCertificate, TLSSocket } from 'node:tls';
 /** Names that are looked up. A certificate is foreign data and may have any number. */
 const NAMES_LOOKED_UP_MAX = 20;
 
+/** The errors of a name that does not exist. Any other error says nothing about the client. */
+const NO_SUCH_NAME: ReadonlySet<string | undefined> = new Set(['ENOTFOUND', 'ENODATA']);
+
+export interface NameResolver {
+  addressesOf(host: string): Promise<readonly string[]>;
+  namesOf(address: string): Promise<readonly string[]>;
+}
+
+const DNS: NameResolver = {
+  addressesOf: async (host) => (await lookup(host, { all: true })).map(({ address }) => address),
+  namesOf: async (address) => await reverse(address),
+};
+
 /** The reason to reject the client, or undefined. Takes as long as resolving the names does. */
-export async function addressProblem(socket: TLSSocket): Promise<string | undefined> {
+export async function addressProblem(socket: TLSSocket, resolver: NameResolver = DNS): Promise<string | undefined> {
   // A Unix socket has no address to compare.
   if (socket.localAddress === undefined && !socket.destroyed) return undefined;
   // Node 20 never frees the rest of the chain after getPeerX509Certificate.
@@ -24,23 +37,16 @@ export async function addressProblem(socket: TLSSocket): Promise<string | undefi
   const hasAddress = names.some((name) => name.startsWith('IP Address:'));
   if (certificate === undefined || (hosts.length === 0 && !hasAddress)) return undefined;
   if (certificate.checkIP(address) !== undefined) return undefined;
+  let failure = '';
+  const notFound = (error: NodeJS.ErrnoException): readonly string[] => {
+    if (!NO_SUCH_NAME.has(error.code)) failure = ` (a DNS lookup failed: ${error.message})`;
+    return [];
+  };
   for (const host of hosts.slice(0, NAMES_LOOKED_UP_MAX)) {
     const isThere = host.startsWith('*')
-      ? (await namesOf(address)).some((name) => certificate.checkHost(name) !== undefined)
-      : (await addressesOf(host)).includes(address);
+      ? (await resolver.namesOf(address).catch(notFound)).some((name) => certificate.checkHost(name) !== undefined)
+      : (await resolver.addressesOf(host).catch(notFound)).includes(address);
     if (isThere) return undefined;
   }
-  return `its certificate is for ${names.join(', ')}, which ${address} is not`;
-}
-
-/** Empty if the name cannot be resolved. */
-async function addressesOf(host: string): Promise<readonly string[]> {
-  return await lookup(host, { all: true }).then(
-    (found) => found.map(({ address }) => address),
-    () => [],
-  );
-}
-
-async function namesOf(address: string): Promise<readonly string[]> {
-  return await reverse(address).catch(() => []);
+  return `its certificate is for ${names.join(', ')}, which ${address} is not${failure}`;
 }
