@@ -35,7 +35,7 @@ const DAYS_A_YEAR = 365;
 /** The certificate is valid from this long before now, because clocks differ. */
 const EARLIER_MS = 300_000;
 
-/** Rejects if the directory cannot be written. */
+/** Rejects if the files cannot be read or written. */
 export async function selfSigned(options: SelfSignedOptions): Promise<SelfSigned> {
   const { directory, wall } = options;
   const certPath = join(directory, 'cert.pem');
@@ -50,9 +50,14 @@ export async function selfSigned(options: SelfSignedOptions): Promise<SelfSigned
   return { certPath, keyPath, isNew: true };
 }
 
-/** Undefined if it cannot be read: then it is made again, and an error is reported if it cannot be written either. */
+/** Undefined if the file does not exist. */
 async function textOf(path: string): Promise<string | undefined> {
-  return await readFile(path, 'latin1').catch(() => undefined);
+  try {
+    return await readFile(path, 'latin1');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
 }
 
 function isGood(cert: string | undefined, key: string | undefined, wall: number): boolean {

@@ -1,11 +1,11 @@
 /** Certificates that members make for themselves. */
 
 import { X509Certificate } from 'node:crypto';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { selfSigned } from '../../src/tls/index.ts';
-import { withTemporaryDirectory } from '../support/temporary-directory.ts';
+import { makeTemporaryDirectory, removeDirectory, withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { requestHttp, serveTls } from '../support/tls-world.ts';
 
 const YEAR_MS = 365 * 86_400_000;
@@ -39,4 +39,13 @@ test('a certificate is made for its hosts, and used until it expires or is corru
     writeFileSync(first.keyPath, '');
     expect((await selfSigned(options)).isNew).toBe(true);
   });
+});
+
+test('a certificate that cannot be read is an error, and its key is not replaced', async () => {
+  const directory = await makeTemporaryDirectory();
+  onTestFinished(() => removeDirectory(directory));
+  mkdirSync(join(directory, 'cert.pem'));
+  writeFileSync(join(directory, 'key.pem'), 'the old key');
+  await expect(selfSigned({ directory, hosts: [], years: 1, wall: Date.now() })).rejects.toThrow('EISDIR');
+  expect(readFileSync(join(directory, 'key.pem'), 'utf8')).toBe('the old key');
 });
