@@ -100,12 +100,11 @@ export class HeldStream implements DuplexStream {
 
   #deliverAfter(ready: Promise<void>, message: Bytes): void {
     this.hold();
-    ready.then(
-      () => {
+    ready
+      .then(() => {
         this.#messageListener?.(message);
         this.release();
-      },
-      (error: unknown) => this.fail(error),
-    );
+      })
+      .catch((error: unknown) => this.fail(error));
   }
 }

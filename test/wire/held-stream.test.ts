@@ -91,3 +91,16 @@ describe('messages that wait for a promise', () => {
     expect(log).toEqual(['pause', 'notified', 'failed: Error: no']);
   });
 });
+
+test('an error that is thrown for a message that has waited fails the stream', async () => {
+  log = [];
+  heldStream({
+    before: (bytes) => {
+      if (keyOf(bytes) === 'malformed') throw new Error('malformed');
+      return Promise.resolve();
+    },
+  });
+  message('a');
+  message('malformed');
+  await expect.poll(() => log).toEqual(['pause', 'a', 'failed: Error: malformed']);
+});
