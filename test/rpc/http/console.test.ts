@@ -1,14 +1,18 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import * as fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { bytesOf, type Key, type KeyRange } from '../../../src/base/index.ts';
 import { type RangeOperation, type RangeResult, Store } from '../../../src/mvcc/index.ts';
 import { childrenOf, type FoundKey, firstKeysIn } from '../../../src/rpc/http/console/children.ts';
+import { ConsoleFiles } from '../../../src/rpc/http/console/files.ts';
 import { jsonCall } from '../../../src/rpc/http/console/json-call.ts';
 import { keysWith } from '../../../src/rpc/http/console/search.ts';
 import { rejectionOfCall, rejectionOfName } from '../../../src/rpc/http/console/visitor.ts';
 import type { HttpExchange } from '../../../src/wire/index.ts';
 import { RecordMap } from '../../support/record-map.ts';
 import { SteppedClock } from '../../support/stepped-clock.ts';
+import { makeTemporaryDirectory, removeDirectory } from '../../support/temporary-directory.ts';
 
 type RequestHeaders = Readonly<Record<string, string>> & { readonly method?: string };
 
@@ -193,4 +197,15 @@ test('a request is read, handled and responded to in separate event-loop iterati
     jsonCall(options, begin)({ ...exchange({}), body: body(), begin, write: () => true, end: resolve });
   });
   expect(iterations).toEqual([1, 2]);
+});
+
+test('the pages are served after their directory could not be listed once', async () => {
+  const parent = await makeTemporaryDirectory();
+  onTestFinished(() => removeDirectory(parent));
+  const directory = join(parent, 'console');
+  const files = new ConsoleFiles(directory);
+  await expect(files.find('index.html', exchange({}))).rejects.toThrow('ENOENT');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'index.html'), 'the page');
+  expect(String((await files.find('index.html', exchange({})))?.body)).toBe('the page');
 });

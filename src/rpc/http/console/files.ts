@@ -43,8 +43,7 @@ export class ConsoleFiles {
    * In the smallest form that the client takes. Undefined: there is no such file. Rejects if the console was not built.
    */
   async find(name: string, exchange: HttpExchange): Promise<ConsoleFile | undefined> {
-    this.#names ??= this.#list();
-    const names = await this.#names;
+    const names = await (this.#names ??= this.#list());
     const type = TYPES[extname(name)];
     if (type === undefined || !names.has(name)) return undefined;
     const accepted = exchange.header('accept-encoding') ?? '';
@@ -61,7 +60,13 @@ export class ConsoleFiles {
   }
 
   async #list(): Promise<ReadonlySet<string>> {
-    const entries = await readdir(this.#directory, { recursive: true });
-    return new Set(entries.map((name) => name.replaceAll('\\', '/')));
+    try {
+      const entries = await readdir(this.#directory, { recursive: true });
+      return new Set(entries.map((name) => name.replaceAll('\\', '/')));
+    } catch (error) {
+      // The cause may be temporary, such as too many open files.
+      this.#names = undefined;
+      throw error;
+    }
   }
 }
