@@ -163,7 +163,8 @@ export class GrpcPeers implements PeerTransport {
     if (url === undefined) throw new Error(`no peer ${to} to send a snapshot to`);
     if (this.#uploads.size >= SNAPSHOTS_SENT_AT_ONCE_MAX) throw new Error('too many snapshots are being sent');
     const sent = (bytes: number): void => observer.sent(to, bytes);
-    const upload = new SnapshotUpload({ url, openChannel, hello: helloTo(to, this.#identity), message, clock, sent });
+    const hello = helloTo(to, this.#identity);
+    const upload = new SnapshotUpload({ url, openChannel, hello, message, clock, logger: this.#logger, sent });
     this.#uploads.add(upload);
     const startedAt = clock.now();
     let ok = false;

@@ -8,7 +8,7 @@
  *     -> crc, last                   <- SnapshotAck
  */
 
-import { assert, type Bytes, type Clock, Status, type Timer } from '../base/index.ts';
+import { assert, type Bytes, type Clock, type Logger, Status, type Timer } from '../base/index.ts';
 import { encodeSnapshotChunk, type PeerHello, quickCrc32c } from '../codec/index.ts';
 import type { MessageOf } from '../raft/index.ts';
 import type { ClientCall, ClientConnection } from '../wire/index.ts';
@@ -24,6 +24,7 @@ export interface SnapshotUploadOptions {
   readonly hello: PeerHello;
   readonly message: MessageOf<'installSnapshot'>;
   readonly clock: Clock;
+  readonly logger: Logger;
   /** Called after each frame. */
   readonly sent: (bytes: number) => void;
 }
@@ -57,7 +58,7 @@ export class SnapshotUpload {
 
   /** Resolves when the peer has confirmed everything. Rejects if it has not, or after `cut`. May be called once. */
   async run(chunks: AsyncIterable<Bytes>): Promise<void> {
-    const { hello, message } = this.#options;
+    const { hello, message, logger } = this.#options;
     const response = new Promise<void>((resolve) => {
       this.#confirmed = resolve;
     });
@@ -83,7 +84,7 @@ export class SnapshotUpload {
       this.#call.cancel();
       this.#channel.close();
       // Not awaited: the source may hang.
-      void iterator.return?.().then(undefined, () => {});
+      void iterator.return?.().catch((error: unknown) => logger.warn('could not close a snapshot', { error }));
     }
   }
 

@@ -12,7 +12,7 @@
 
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { encodingOf } from '../base/index.ts';
-import { readDer } from './der.ts';
+import { DerError, readDer } from './der.ts';
 
 interface Block {
   /** 'CERTIFICATE', or DER if the file is not PEM. */
@@ -99,7 +99,8 @@ function firstValueBytes(der: Buffer): number {
     const [first] = readDer(der);
     const content = first?.content ?? der;
     return content.byteOffset + content.length - der.byteOffset;
-  } catch {
+  } catch (error) {
+    if (!(error instanceof DerError)) throw error;
     // The reader of this part says what is wrong with it.
     return der.length;
   }

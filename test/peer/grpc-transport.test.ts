@@ -479,6 +479,19 @@ describe('a snapshot', () => {
     expect(snapshot.closed).toBe(1);
   });
 
+  test('logs an error of closing its source', async () => {
+    const [gone, port] = await world.serve('2', inbox);
+    await gone.close();
+    const logger = new MemoryLogger();
+    const one = world.transport('1', { logger });
+    one.setPeers([{ id: '2', urls: [`http://127.0.0.1:${port}`] }]);
+    const error = new Error('cannot close');
+    const source = { next: () => new Promise<never>(() => undefined), return: () => Promise.reject(error) };
+    const snapshot = { chunks: { [Symbol.asyncIterator]: () => source }, close: () => undefined };
+    await expect(one.sendSnapshot(installSnapshot('1', '2'), snapshot)).rejects.toThrow('ECONNREFUSED');
+    await expect.poll(() => logger.entries.map(({ fields }) => fields['error'])).toContain(error);
+  });
+
   test('to an unreachable peer is rejected', async () => {
     const [gone, port] = await world.serve('2', inbox);
     await gone.close();
@@ -507,7 +520,7 @@ test('each reason why a peer cannot be reached is logged once in a while', async
   ]);
 });
 
-describe('asking who is in the cluster', () => {
+describe('fetching the member list', () => {
   test('tries one member after the other, and reports every error if none responds', async () => {
     const [gone, dead] = await world.serve('1', inbox);
     await gone.close();

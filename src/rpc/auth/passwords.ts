@@ -24,9 +24,11 @@ const THREAD = `
 const { parentPort, workerData } = require('node:worker_threads');
 const bcrypt = require(workerData);
 parentPort.on('message', ({ password, hash, cost }) => {
+  if (hash === undefined) return parentPort.postMessage(bcrypt.hashSync(password, cost));
   try {
-    parentPort.postMessage(hash === undefined ? bcrypt.hashSync(password, cost) : bcrypt.compareSync(password, hash));
-  } catch (error) {
+    parentPort.postMessage(bcrypt.compareSync(password, hash));
+  } catch {
+    // The stored hash is malformed, so no password matches it.
     parentPort.postMessage(false);
   }
 });

@@ -6,7 +6,14 @@
 import { type Bytes, bytesOf, EMPTY_BYTES, equalBytes, keyOf, RequestError } from '../../base/index.ts';
 import { v3electionpb as pb } from '../../gen/etcd.js';
 import type { Member } from '../../node/index.ts';
-import { type CallContext, type Message, type Method, type SendStream, Writable } from '../../wire/index.ts';
+import {
+  type CallContext,
+  callStatusOf,
+  type Message,
+  type Method,
+  type SendStream,
+  Writable,
+} from '../../wire/index.ts';
 import { headerOf } from '../header.ts';
 import { decodeMessage, encodeMessage, headerFields, int64Of } from '../message.ts';
 import { type RecipeOptions, type Slot, WaitQueue } from './wait-queue.ts';
@@ -83,7 +90,7 @@ class ElectionService {
         writable.write(encodeMessage(pb.LeaderResponse, { header: this.#header(revision), kv: kv.message })),
       );
     } catch (error) {
-      if (!call.cancelled) throw error;
+      if (!call.cancelled || callStatusOf(error) === undefined) throw error;
     }
   }
 

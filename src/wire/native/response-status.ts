@@ -27,7 +27,9 @@ export function responseStatus(fields: readonly HeaderField[] | undefined, isEnd
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
-  } catch {
-    return text;
+  } catch (error) {
+    // gRPC requires that an invalid encoding is passed on as it is.
+    if (error instanceof URIError) return text;
+    throw error;
   }
 }
