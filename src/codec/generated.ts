@@ -36,3 +36,8 @@ export function uint64Of(value: { toString(): string } | null | undefined): bigi
 export function int64Of(value: { toString(): string } | null | undefined): bigint {
   return BigInt((value ?? 0).toString());
 }
+
+/** An integer from a generated class, rounded above 2^53. Missing: 0. */
+export function numberOf(value: { toString(): string } | null | undefined): number {
+  return Number(value ?? 0);
+}

@@ -2,9 +2,8 @@
  * A member's own figures, which it sends to the others: MemberReport of proto/peer.proto. Counts begin at its start.
  */
 
-import type { Bytes } from '../base/index.ts';
-import { watchraftpb as pb } from '../gen/etcd.js';
-import { decodeMessage, encodeMessage, int64Of } from './generated.ts';
+import type { watchraftpb as pb } from '../gen/etcd.js';
+import { numberOf } from './generated.ts';
 
 export interface MemberReport {
   /** The version of etcd's API. */
@@ -62,8 +61,9 @@ export interface ReplicaReport {
   readonly revision: number;
 }
 
-export function encodeMemberReport(report: MemberReport): Bytes {
-  return encodeMessage(pb.MemberReport, {
+/** The fields of the generated class. */
+export function reportFields(report: MemberReport): object {
+  return {
     ...report,
     at_ms: report.atMs,
     applied_index: report.appliedIndex,
@@ -75,15 +75,13 @@ export function encodeMemberReport(report: MemberReport): Bytes {
     delays_plus_one: report.delays.map((count) => count + 1),
     repairs: report.repairs.map((event) => ({ ...event, at_ms: event.atMs })),
     blocked_repairs: report.blockedRepairs,
-  });
+  };
 }
 
-/** Throws ProtocolError. */
-export function decodeMemberReport(bytes: Bytes): MemberReport {
-  const report = decodeMessage(pb.MemberReport, bytes);
+export function reportOf(report: pb.MemberReport.$Properties): MemberReport {
   return {
-    version: report.version,
-    release: report.release,
+    version: report.version ?? '',
+    release: report.release ?? '',
     atMs: numberOf(report.at_ms),
     revision: numberOf(report.revision),
     appliedIndex: numberOf(report.applied_index),
@@ -98,22 +96,20 @@ export function decodeMemberReport(bytes: Bytes): MemberReport {
     events: numberOf(report.events),
     watchers: numberOf(report.watchers),
     slowWatchers: numberOf(report.slow_watchers),
-    delays: report.delays_plus_one.map((count) => numberOf(count) - 1),
-    replicas: report.replicas.map(({ description, revision }) => ({
+    delays: (report.delays_plus_one ?? []).map((count) => numberOf(count) - 1),
+    replicas: (report.replicas ?? []).map(({ description, revision }) => ({
       description: description ?? '',
       revision: numberOf(revision),
     })),
-    repairs: report.repairs.map(({ at_ms: atMs, action, what, reason }) => ({
+    repairs: (report.repairs ?? []).map(({ at_ms: atMs, action, what, reason }) => ({
       atMs: numberOf(atMs),
       action: action ?? '',
       what: what ?? '',
       reason: reason ?? '',
     })),
-    blockedRepairs: report.blocked_repairs.map(({ repair, reason }) => ({
+    blockedRepairs: (report.blocked_repairs ?? []).map(({ repair, reason }) => ({
       repair: repair ?? '',
       reason: reason ?? '',
     })),
   };
 }
-
-const numberOf = (value: Parameters<typeof int64Of>[0]): number => Number(int64Of(value));

@@ -8,8 +8,10 @@
  *     any of them              ->  rejected: not the leader, or an older version that does not know the request
  */
 
-import { type Bytes, bytesOf, type Key, keyOf } from '../base/index.ts';
-import { decodeMemberReport, encodeMemberReport, type MemberReport } from './member-report.ts';
+import { type Bytes, bytesOf, type Key, keyOf, unreachable } from '../base/index.ts';
+import { watchraftpb as pb } from '../gen/etcd.js';
+import { decodeMessage, encodeMessage, int64Of, numberOf } from './generated.ts';
+import { type MemberReport, reportFields, reportOf } from './member-report.ts';
 import { type PeerHello, readHello, writeHello } from './peer-frame.ts';
 import { ProtoReader } from './proto-reader.ts';
 import { joined, ProtoWriter } from './proto-writer.ts';
@@ -75,168 +77,77 @@ export function decodeAddressedRequest(bytes: Bytes): AddressedRequest {
 }
 
 export function encodePeerRequest(request: PeerRequest): Bytes {
-  const writer = new ProtoWriter();
-  const end = writer.length;
-  if (request.kind === 'renewLeases') {
-    // Each id is a message of its own. A plain id of 0 would be left out, and the response must be in the order of the
-    // request.
-    for (const id of request.ids.toReversed()) {
-      const idEnd = writer.length;
-      writer.bigintField(1, id);
-      writer.messageField(1, idEnd);
-    }
-    writer.messageField(1, end);
-  } else if (request.kind === 'leaseTime') {
-    writer.boolField(2, request.withKeys);
-    writer.bigintField(1, request.id);
-    writer.messageField(2, end);
-  } else if (request.kind === 'hash') {
-    writer.numberField(1, request.revision);
-    writer.messageField(4, end);
-  } else writer.messageField(3, end);
-  return joined(writer.finish());
+  return encodeMessage(pb.PeerRequestBody, requestFields(request));
+}
+
+function requestFields(request: PeerRequest): Readonly<Record<string, unknown>> {
+  switch (request.kind) {
+    case 'renewLeases':
+      return { renew_leases: { leases: request.ids.map((id) => ({ id })) } };
+    case 'leaseTime':
+      return { lease_time: { id: request.id, keys: request.withKeys } };
+    case 'report':
+      return { report: {} };
+    case 'hash':
+      return { hash: { revision: request.revision } };
+    default:
+      return unreachable(request);
+  }
 }
 
 /** Undefined for a request of a newer version. */
 export function decodePeerRequest(bytes: Bytes): PeerRequest | undefined {
-  let request: PeerRequest | undefined;
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) request = readRenewal(reader.bytes());
-    else if (reader.field === 2) request = readLeaseTimeRequest(reader.bytes());
-    else if (reader.field === 3) {
-      reader.skip();
-      request = { kind: 'report' };
-    } else if (reader.field === 4) request = readHashRequest(reader.bytes());
-    else reader.skip();
-  }
-  return request;
-}
-
-function readRenewal(bytes: Bytes): PeerRequest {
-  const ids: bigint[] = [];
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) ids.push(readLeaseId(reader.bytes()));
-    else reader.skip();
-  }
-  return { kind: 'renewLeases', ids };
-}
-
-function readLeaseId(bytes: Bytes): bigint {
-  let id = 0n;
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) id = reader.bigint();
-    else reader.skip();
-  }
-  return id;
-}
-
-function readLeaseTimeRequest(bytes: Bytes): PeerRequest {
-  let id = 0n;
-  let withKeys = false;
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) id = reader.bigint();
-    else if (reader.field === 2) withKeys = reader.bool();
-    else reader.skip();
-  }
-  return { kind: 'leaseTime', id, withKeys };
-}
-
-function readHashRequest(bytes: Bytes): PeerRequest {
-  let revision = 0;
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) revision = reader.number();
-    else reader.skip();
-  }
-  return { kind: 'hash', revision };
+  const { renew_leases: renewal, lease_time: time, report, hash } = decodeMessage(pb.PeerRequestBody, bytes);
+  if (renewal) return { kind: 'renewLeases', ids: (renewal.leases ?? []).map(({ id }) => int64Of(id)) };
+  if (time) return { kind: 'leaseTime', id: int64Of(time.id), withKeys: time.keys ?? false };
+  if (hash) return { kind: 'hash', revision: numberOf(hash.revision) };
+  return report ? { kind: 'report' } : undefined;
 }
 
 export function encodePeerResponse(response: PeerResponse): Bytes {
-  const writer = new ProtoWriter();
-  const end = writer.length;
-  if (response.kind === 'renewedLeases') {
-    // The TTL plus one, because a zero would be left out.
-    for (const ttl of response.ttls.toReversed()) writer.numberField(1, ttl + 1);
-    writer.messageField(1, end);
-  } else if (response.kind === 'leaseTime') {
-    const { ttl, grantedTtl, keys } = response.time;
-    for (const key of keys.toReversed()) writer.bytesField(3, bytesOf(key));
-    writer.numberField(2, grantedTtl);
-    writer.numberField(1, ttl);
-    writer.messageField(2, end);
-  } else if (response.kind === 'report') {
-    writer.bytesField(3, encodeMemberReport(response.report));
-  } else if (response.kind === 'hash') {
-    writeHash(writer, response.hash);
-    writer.messageField(4, end);
+  return encodeMessage(pb.PeerResponse, responseFields(response));
+}
+
+function responseFields(response: PeerResponse): Readonly<Record<string, unknown>> {
+  switch (response.kind) {
+    case 'renewedLeases':
+      return { renewed_leases: { ttls_plus_one: response.ttls.map((ttl) => ttl + 1) } };
+    case 'leaseTime': {
+      const { ttl, grantedTtl, keys } = response.time;
+      return { lease_time: { ttl, granted_ttl: grantedTtl, keys: keys.map(bytesOf) } };
+    }
+    case 'report':
+      return { report: reportFields(response.report) };
+    case 'hash':
+      return { hash: hashFields(response.hash) };
+    case 'rejected':
+      return {};
+    default:
+      return unreachable(response);
   }
-  return joined(writer.finish());
 }
 
 export function decodePeerResponse(bytes: Bytes): PeerResponse {
-  let response: PeerResponse = REJECTED;
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) response = { kind: 'renewedLeases', ttls: readTtls(reader.bytes()) };
-    else if (reader.field === 2) response = { kind: 'leaseTime', time: readTime(reader.bytes()) };
-    else if (reader.field === 3) response = { kind: 'report', report: decodeMemberReport(reader.bytes()) };
-    else if (reader.field === 4) response = { kind: 'hash', hash: readHash(reader.bytes()) };
-    else reader.skip();
+  const { renewed_leases: renewed, lease_time: time, report, hash } = decodeMessage(pb.PeerResponse, bytes);
+  if (renewed) return { kind: 'renewedLeases', ttls: (renewed.ttls_plus_one ?? []).map((ttl) => numberOf(ttl) - 1) };
+  if (time) {
+    const keys = (time.keys ?? []).map((key) => keyOf(key));
+    return { kind: 'leaseTime', time: { ttl: numberOf(time.ttl), grantedTtl: numberOf(time.granted_ttl), keys } };
   }
-  return response;
+  if (hash) return { kind: 'hash', hash: hashOf(hash) };
+  return report ? { kind: 'report', report: reportOf(report) } : REJECTED;
 }
 
-const HASHING = 1;
-const HASHED = 2;
+const { HASHING, READY } = pb.PeerHashResponse.State;
 
-function writeHash(writer: ProtoWriter, hash: StoreHash | 'hashing' | undefined): void {
-  if (hash === 'hashing') writer.numberField(1, HASHING);
-  else if (hash !== undefined) {
-    writer.numberField(3, hash.compactRevision + 1);
-    writer.numberField(2, hash.hash);
-    writer.numberField(1, HASHED);
-  }
+function hashFields(hash: StoreHash | 'hashing' | undefined): object {
+  if (hash === undefined) return {};
+  if (hash === 'hashing') return { state: HASHING };
+  return { state: READY, hash: hash.hash, compact_revision_plus_one: hash.compactRevision + 1 };
 }
 
-function readHash(bytes: Bytes): StoreHash | 'hashing' | undefined {
-  let state = 0;
-  let hash = 0;
-  let compactRevision = -1;
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) state = reader.number();
-    else if (reader.field === 2) hash = reader.number();
-    else if (reader.field === 3) compactRevision = reader.number() - 1;
-    else reader.skip();
-  }
-  if (state === HASHING) return 'hashing';
-  return state === HASHED ? { hash, compactRevision } : undefined;
-}
-
-function readTtls(bytes: Bytes): readonly number[] {
-  const ttls: number[] = [];
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) ttls.push(reader.number() - 1);
-    else reader.skip();
-  }
-  return ttls;
-}
-
-function readTime(bytes: Bytes): LeaseTtl {
-  let ttl = 0;
-  let grantedTtl = 0;
-  const keys: Key[] = [];
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) ttl = reader.number();
-    else if (reader.field === 2) grantedTtl = reader.number();
-    else if (reader.field === 3) keys.push(keyOf(reader.bytes()));
-    else reader.skip();
-  }
-  return { ttl, grantedTtl, keys };
+function hashOf(fields: pb.PeerHashResponse.$Properties): StoreHash | 'hashing' | undefined {
+  if (fields.state === HASHING) return 'hashing';
+  if (fields.state !== READY) return undefined;
+  return { hash: fields.hash ?? 0, compactRevision: numberOf(fields.compact_revision_plus_one) - 1 };
 }

@@ -135,3 +135,21 @@ test('requests and responses of a newer version are recognized as unknown', () =
   expect(decodePeerRequest(Uint8Array.of(0x7a, 0))).toBeUndefined();
   expect(decodePeerResponse(Uint8Array.of(0x7a, 0))).toEqual({ kind: 'rejected' });
 });
+
+test.each<[PeerRequest, string]>([
+  [{ kind: 'renewLeases', ids: [7n, 0n, -1n] }, '0a130a0208070a000a0b08ffffffffffffffffff01'],
+  [{ kind: 'leaseTime', id: 7n, withKeys: true }, '120408071001'],
+  [{ kind: 'report' }, '1a00'],
+])('the request %# has the bytes that 0.2.0 sends', (message, hex) => {
+  expect(Buffer.from(encodePeerRequest(message)).toString('hex')).toBe(hex);
+  expect(decodePeerRequest(Buffer.from(hex, 'hex'))).toEqual(message);
+});
+
+test.each<[PeerResponse, string]>([
+  [{ kind: 'renewedLeases', ttls: [60, 0] }, '0a04083d0801'],
+  [{ kind: 'leaseTime', time: { ttl: -1, grantedTtl: 60, keys: ['a'] } }, '121008ffffffffffffffffff01103c1a0161'],
+  [{ kind: 'rejected' }, ''],
+])('the response %# has the bytes that 0.2.0 sends', (message, hex) => {
+  expect(Buffer.from(encodePeerResponse(message)).toString('hex')).toBe(hex);
+  expect(decodePeerResponse(Buffer.from(hex, 'hex'))).toEqual(message);
+});

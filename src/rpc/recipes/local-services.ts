@@ -4,7 +4,7 @@
  */
 
 import { type Bytes, bytesOf, type Key, present } from '../../base/index.ts';
-import { collected, joined } from '../../codec/index.ts';
+import { collected, joined, numberOf } from '../../codec/index.ts';
 import { mvccpb, etcdserverpb as pb } from '../../gen/etcd.js';
 import type { CallContext, Methods } from '../../wire/index.ts';
 import { decodeMessage, encodeMessage, int64Of } from '../message.ts';
@@ -115,8 +115,4 @@ function keyValueOf(range: pb.IRangeResponse | null | undefined): FoundKeyValue 
     value: kv.value ?? new Uint8Array(0),
     message: kv,
   };
-}
-
-function numberOf(value: { toString(): string } | null | undefined): number {
-  return Number(value ?? 0);
 }
