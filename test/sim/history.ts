@@ -9,6 +9,7 @@
 
 import { type Bytes, inRange, type KeyRange, keyOf } from '../../src/base/index.ts';
 import {
+  decodeAlarm,
   decodeCompaction,
   decodeDeleteRange,
   decodeInternalRequest,
@@ -79,8 +80,11 @@ export class History {
   readonly #leases = new Map<bigint, number>();
   /** Keys that hang on one. */
   readonly #leaseOf = new Map<string, bigint>();
+  /** The members whose NOSPACE alarm is on. */
+  readonly #alarmed = new Set<bigint>();
   revision = 1;
   compacted = -1;
+  alarmsRaised = 0;
 
   /** Called for each lease that is revoked, and of the revision that this makes (or leaves). */
   onRevoked: (id: bigint) => void = () => undefined;
@@ -88,6 +92,10 @@ export class History {
   /** How many leases there are. */
   get leases(): number {
     return this.#leases.size;
+  }
+
+  get isOutOfSpace(): boolean {
+    return this.#alarmed.size > 0;
   }
 
   /** Index of the last entry known to be committed. */
@@ -145,7 +153,9 @@ export class History {
     const { kind, request: bytes } = decodeInternalRequest(data);
     const request = numberOf(bytes);
     let effect = { ...empty, request };
-    if (kind === 'put') {
+    if (this.isOutOfSpace && addsData(kind, bytes)) effect = { ...effect, ok: false };
+    else if (kind === 'alarm') this.#alarm(bytes);
+    else if (kind === 'put') {
       const put = decodePut(bytes);
       const ok = put.lease === 0n || this.#leases.has(put.lease);
       if (ok) this.#write([put]);
@@ -170,6 +180,15 @@ export class History {
     const before = this.#byRequest.get(request);
     ensure(before === undefined, () => `request ${request} is in the log twice: ${before?.index} and ${done.index}`);
     this.#byRequest.set(request, done);
+  }
+
+  /** Members raise no other alarm than NOSPACE here. */
+  #alarm(request: Bytes): void {
+    const { action, memberId } = decodeAlarm(request);
+    if (action === 'deactivate') this.#alarmed.delete(memberId);
+    if (action !== 'activate') return;
+    this.#alarmed.add(memberId);
+    this.alarmsRaised++;
   }
 
   #position(): { revision: number; compacted: number } {
@@ -243,4 +262,11 @@ export class History {
     this.compacted = revision;
     return true;
   }
+}
+
+/** Whether NOSPACE rejects the request. A put in either branch of a transaction counts. */
+function addsData(kind: string, request: Bytes): boolean {
+  if (kind !== 'txn') return kind === 'put' || kind === 'leaseGrant';
+  const { success, failure } = decodeTxn(request);
+  return [...success, ...failure].some((operation) => operation.kind === 'put');
 }

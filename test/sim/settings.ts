@@ -39,8 +39,10 @@ export interface Settings {
   readonly members: number;
   /** Whether a disk is emptied, once. */
   readonly emptiesDisk: boolean;
-  /** Whether members run with --auto-rejoin and lose disks (disk-loss.ts). No operator changes the membership then. */
+  /** Whether members run with all automatic repairs and lose disks (disk-loss.ts). There is no operator then. */
   readonly rejoins: boolean;
+  /** For half of those: a quota that the history fills, but the live keys do not. */
+  readonly hasQuota: boolean;
   /** In front of the cluster. */
   readonly replicas: number;
   /** Their --prefix. */
@@ -77,6 +79,8 @@ const ABSENT_SHARE = 0.25;
 const EMPTIES_DISK = { of: 8, at: 6 } as const;
 /** Another one in eight. */
 const REJOINS = { of: 8, at: 5 } as const;
+const QUOTA_BYTES_BASE = 3000;
+const QUOTA_BYTES_PER_KEY = 200;
 const MEMBERSHIP_FAULTS: readonly string[] = ['addMember', 'promote', 'removeMember'];
 /** One in four, not drawn either. Every other of those copies only some prefixes. */
 const HAS_REPLICA = { of: 4, at: 3 } as const;
@@ -129,13 +133,15 @@ export function settingsOf(prng: Prng, { seed, faults }: SettingsOptions): Setti
     busyOneIn: pick(prng, [0, 0, 50, 10]),
     compactOneIn: pick(prng, [20, 60, 200, 600]),
     isNarrow: below(prng, 2) === 0,
+    hasQuota: rejoins && below(prng, 2) === 0,
   };
 }
 
-export function nodeSettings({ tickMs, electionTicks, checkpointEntries, rejoins }: Settings): NodeSettings {
+export function nodeSettings(settings: Settings): NodeSettings {
+  const { tickMs, electionTicks, checkpointEntries, rejoins, keys, hasQuota } = settings;
   const electionMs = tickMs * electionTicks;
   return {
-    quotaBytes: 0,
+    quotaBytes: hasQuota ? QUOTA_BYTES_BASE + QUOTA_BYTES_PER_KEY * keys : 0,
     memory: { bytesMax: 0, heapBytesMax: 0, responseBytesMax: 2 ** 26 },
     proposalTimeoutMs: 1000 + 2 * electionMs,
     checkpointEntries,
@@ -145,7 +151,7 @@ export function nodeSettings({ tickMs, electionTicks, checkpointEntries, rejoins
     autoCompaction: undefined,
     corruptCheckMs: 0,
     learnersMax: 2,
-    repair: { rejoin: rejoins, promoteLearners: false, recoverSpace: false, minHistory: { revisions: 0 } },
+    repair: { rejoin: rejoins, promoteLearners: rejoins, recoverSpace: rejoins, minHistory: { revisions: 0 } },
     strictReconfigCheck: true,
     transferMs: electionMs,
     authTokenTtlMs: 300_000,

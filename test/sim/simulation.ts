@@ -367,6 +367,7 @@ export class Simulation {
     const isThere = (member: SimulatedMember): boolean => member.look()?.applied === this.#history.lastIndex;
     return (
       this.#diskLoss?.isRepaired !== false &&
+      !this.#history.isOutOfSpace &&
       this.#members.every(({ isRemoved, hasLeft }) => hasLeft || !isRemoved) &&
       wanted.every((member) => member.serving !== undefined && isThere(member)) &&
       this.#replicas.every((replica) => replica.hasAll(this.#history.revision, this.#history.compacted)) &&
@@ -391,7 +392,7 @@ export class Simulation {
       ...lines,
       ...replicas,
       ...this.#replicaWatchers.describeUnquiet(),
-      `of ${this.#history.lastIndex} entries`,
+      `of ${this.#history.lastIndex} entries${this.#history.isOutOfSpace ? '; NOSPACE is on' : ''}`,
       this.#watchers.describeUnquiet(this.#readers),
     ].join('\n');
   }
@@ -415,6 +416,8 @@ export class Simulation {
       leaders: this.#consensus.leaders,
       members: this.#members.length,
       emptied: this.#emptied,
+      alarms: this.#history.alarmsRaised,
+      autoCompactions: this.#nodes.reduce((sum, { repairs }) => sum + repairs.status.counts.compact, 0),
       ...this.#diskLoss?.counts,
       lives: this.#members.reduce((sum, { lives }) => sum + lives, 0),
       writes: this.#clients.writes,

@@ -160,6 +160,8 @@ export class SlowTables implements Tables {
     await options.mood.stray?.opened(table, options.prng);
     // As LevelDB does, it rejects everything once something has failed.
     let failure: Error | undefined;
+    // Also as in LevelDB, deleted rows take space until they are compacted.
+    let deletedBytes = 0;
     const write = async (msMax: number, what: () => Promise<void>): Promise<void> => {
       await takes(options, msMax);
       if (options.mood.storeIsFull) failure ??= noSpace();
@@ -176,8 +178,7 @@ export class SlowTables implements Tables {
         }
       },
       view: () => table.view(),
-      // Counting its bytes takes long, and nobody asks.
-      sizeBytes: () => 0,
+      sizeBytes: () => table.sizeBytes() + deletedBytes,
       close: () => table.close(),
       batch: () => {
         const batch = table.batch();
@@ -185,6 +186,7 @@ export class SlowTables implements Tables {
           put: (key, value) => batch.put(key, value),
           delete: (key) => {
             options.mood.stray?.deleted(table, key);
+            deletedBytes += key.length + (table.get(key)?.length ?? 0);
             batch.delete(key);
           },
           write: () =>
@@ -197,7 +199,10 @@ export class SlowTables implements Tables {
             }),
         };
       },
-      compact: (from, to) => table.compact(from, to),
+      compact: async (from, to) => {
+        await table.compact(from, to);
+        deletedBytes = 0;
+      },
       flush: () =>
         write(options.mood.syncMsMax, async () => {
           if (options.mood.flushFails) {
