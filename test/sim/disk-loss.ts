@@ -17,7 +17,9 @@ import { SimulatedHost } from './host.ts';
 import type { Birth, SimulatedMember, Surroundings } from './member.ts';
 import { ensure } from './violation.ts';
 
-const AFTERMATHS = ['nothing', 'killed', 'partitioned', 'lostAgain', 'oldRunsElsewhere', 'oldDiskReturns'] as const;
+const AFTERMATHS = ['nothing', 'killed', 'partitioned', 'lostAgain'] as const;
+/** The aftermaths in which the old member comes back. Half of the known members meet one. */
+const RETURNS = ['oldRunsElsewhere', 'oldDiskReturns'] as const;
 
 /** With more losses the backoff of a host would outlast the simulation. */
 const LOSSES_MAX = 3;
@@ -143,13 +145,17 @@ export class DiskLoss {
       await host.member.corruptLog();
       return host.start();
     }
+    // An id whose name is committed is never handed out again. Only then can its old disk safely return.
+    const isKnown = this.#hosts.some(({ member }) => member.knowsName(host.member.id));
     const old = host.removeDisk();
-    const aftermath = pick(prng, AFTERMATHS);
+    const aftermath = isKnown && below(prng, 2) === 0 ? pick(prng, RETURNS) : pick(prng, AFTERMATHS);
     around.trace.note(`${host.name}: ${aftermath}`);
-    // Only a member that is known by its name cannot be given its id again.
-    const isKnown = this.#hosts.every(({ member }) => member === old || member.knowsName(old?.id));
-    const runsElsewhere = aftermath === 'oldRunsElsewhere' && isKnown ? old : undefined;
-    if (runsElsewhere !== undefined && below(prng, 2) === 0) runsElsewhere.boot();
+    const runsElsewhere = aftermath === 'oldRunsElsewhere' ? old : undefined;
+    if (runsElsewhere !== undefined && below(prng, 3) > 0) {
+      runsElsewhere.boot();
+      // Time for it to connect before the host requests its replacement.
+      await this.#elections(3);
+    }
     host.start();
     if (aftermath === 'killed') {
       for (let kills = 0; kills < 5; kills++) {
@@ -166,7 +172,7 @@ export class DiskLoss {
       this.#partition(target, false);
     } else if (aftermath === 'lostAgain') {
       host.removeDisk();
-    } else if (aftermath === 'oldDiskReturns' && old !== undefined && isKnown) {
+    } else if (aftermath === 'oldDiskReturns' && old !== undefined) {
       host.losses++;
       host.insertDisk(old);
     } else if (runsElsewhere !== undefined) {
