@@ -8,7 +8,6 @@
  */
 
 import { type Bytes, decodeJson, encodeJson, type Steps } from '../base/index.ts';
-import { lowerBound } from './lower-bound.ts';
 import type { Permission } from './permission.ts';
 
 export interface User {
@@ -139,4 +138,16 @@ export function readMark(backend: AuthBackend): AuthMark {
 
 export function writeMark(backend: AuthBackend, mark: AuthMark): void {
   backend.putState(MARK, encodeJson(mark));
+}
+
+/** Binary search: the index of the first item for which `compare` is not negative. */
+export function lowerBound<T>(sorted: readonly T[], compare: (item: T) => number): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compare(sorted[middle] as T) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

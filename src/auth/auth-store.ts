@@ -20,9 +20,16 @@ import {
   type Steps,
   unreachable,
 } from '../base/index.ts';
-import { type AuthBackend, AuthRecords, type Role, readMark, type User, writeMark } from './auth-records.ts';
+import {
+  type AuthBackend,
+  AuthRecords,
+  lowerBound,
+  type Role,
+  readMark,
+  type User,
+  writeMark,
+} from './auth-records.ts';
 import { type Caller, NOBODY } from './caller.ts';
-import { lowerBound } from './lower-bound.ts';
 import {
   type Access,
   comparePermissions,

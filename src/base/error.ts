@@ -220,3 +220,6 @@ export class RequestError extends Error {
     return ERRORS[this.code].definite;
   }
 }
+
+/** The text of whatever was thrown. */
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

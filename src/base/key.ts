@@ -1,5 +1,5 @@
 /**
- * Keys and ranges of keys.
+ * Bytes, keys and ranges of keys.
  *
  * On the wire a key is bytes. Inside it is a latin1 string, one character a byte: JavaScript then compares, hashes and
  * stores it natively, in the same order as etcd compares bytes, and several times faster than it does with Uint8Arrays.
@@ -106,4 +106,14 @@ export function compareBytes(a: Bytes, b: Bytes): number {
     if (difference !== 0) return difference;
   }
   return a.length - b.length;
+}
+
+/** From this length on, set() is worth the view that it needs. */
+const LONG_BYTES = 64;
+
+/** Copies `from[at..end)` to `to[out..]`. A short copy allocates nothing, because there may be millions of them. */
+export function copyBytes(from: Bytes, at: number, end: number, to: Bytes, out: number): void {
+  if (end - at === from.length) to.set(from, out);
+  else if (end - at >= LONG_BYTES) to.set(new Uint8Array(from.buffer, from.byteOffset + at, end - at), out);
+  else for (let i = at, position = out; i < end; i++) to[position++] = from[i] as number;
 }

@@ -7,8 +7,7 @@
  * A reference to one of them keeps the whole slab.
  */
 
-import { copyBytes } from './copy-bytes.ts';
-import type { Bytes } from './key.ts';
+import { type Bytes, copyBytes } from './key.ts';
 
 export const SLAB_BYTES: number = 16 * 1024;
 

@@ -8,8 +8,6 @@ export * from './auth-request.ts';
 
 export * from './chunk-pool.ts';
 export * from './configuration.ts';
-export * from './entry-memory.ts';
-
 export * from './generated.ts';
 export * from './internal-request.ts';
 export * from './kv-request.ts';

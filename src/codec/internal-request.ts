@@ -10,9 +10,9 @@
 
 import { type Author, NOBODY } from '../auth/index.ts';
 import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
-import { entryMemory } from './entry-memory.ts';
 import { ProtoReader } from './proto-reader.ts';
 import { joined, ProtoWriter } from './proto-writer.ts';
+import { entryMemory } from './raft-entry.ts';
 import { varintBytes, writeVarint } from './strict.ts';
 
 /** The wire type of messages and bytes. */

@@ -7,7 +7,7 @@
  * two numbers or ends in a message. The metadata's numbers are known beforehand.
  */
 
-import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
+import { type Bytes, EMPTY_BYTES, Slab } from '../base/index.ts';
 import { StrictReader, VARINT_BYTES_MAX, varintBytes, writeIdVarint, writeVarint } from './strict.ts';
 
 export type EntryType = 'normal' | 'confChange' | 'confChangeV2';
@@ -42,6 +42,12 @@ export interface WalMetadata {
   readonly nodeId: bigint;
   readonly clusterId: bigint;
 }
+
+/**
+ * Memory for the data of log entries. The log keeps entries for long and drops them in order, so they share slabs with
+ * each other and with nothing else. In Node's pool of Buffers, each entry could keep 8 kB of other messages alive.
+ */
+export const entryMemory: Slab = new Slab();
 
 /** In the order of their numbers. */
 export const ENTRY_TYPES: readonly EntryType[] = ['normal', 'confChange', 'confChangeV2'];

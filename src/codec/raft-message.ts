@@ -17,11 +17,10 @@ import {
   REJECTIONS,
 } from '../raft/index.ts';
 import { decodeConfiguration, encodeConfiguration, raftEntry, storedEntry } from './configuration.ts';
-import { entryMemory } from './entry-memory.ts';
 import { formsOf, nameOf } from './member-name.ts';
 import { ProtocolError, ProtoReader } from './proto-reader.ts';
 import { joined, PART_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
-import { ENTRY_TYPES } from './raft-entry.ts';
+import { ENTRY_TYPES, entryMemory } from './raft-entry.ts';
 
 /** In order of their numbers, from 1. */
 const KINDS: readonly MessageBody['kind'][] = [

@@ -9,7 +9,7 @@
  * The rule behind all this: a lease never ends before its TTL has passed since its grant or last renewal, by any
  * member's clock.
  *
- * - Time is that of lease-time.ts.
+ * - Time is that of LeaseClock.
  * - Only a member that has applied everything of earlier terms is promoted, and a majority confirms each renewal after
  *   it was requested (node/lease/lease-keeper.ts). So everything that an earlier leader promised was promised before
  *   this one began to count.
@@ -23,9 +23,13 @@
 
 import { DeadlineHeap } from './deadline-heap.ts';
 import { LeaseRows } from './lease-rows.ts';
-import { LeaseClock } from './lease-time.ts';
 import type { Lease, Leases } from './leases.ts';
-import { CHECKPOINT_INTERVAL_MS, EXPIRY_RETRY_MS, LEASE_ENDS_PER_SECOND_MAX } from './limits.ts';
+import {
+  CHECKPOINT_INTERVAL_MS,
+  EXPIRY_RETRY_MS,
+  LEASE_ENDS_PER_SECOND_MAX,
+  LEASE_TIME_STEP_MS_MAX,
+} from './limits.ts';
 import { NO_ROW } from './row-index.ts';
 
 // The columns of a lease whose time runs.
@@ -214,6 +218,33 @@ export class Lessor {
   /** Whether the lease is at its end, or beyond. */
   #isOver(row: number, now: number): boolean {
     return this.#timed.get(row, IS_ENDING) === 1 || this.#timed.get(row, ENDS_AT) <= now;
+  }
+}
+
+/**
+ * The time by which leases end: the clock's, without the time in which the process was stopped.
+ *
+ *     clock    0   100   200            9 200   9 300        the process was stopped for nine seconds
+ *     leases   0   100   200            1 200   1 300
+ *
+ * A process that is stopped, or whose event loop is blocked, cannot receive keepalives. If that time counted, leases
+ * would end although their owners did everything right. So between two clock readings at most one step counts, and the
+ * lessor must read the clock often. This time never runs faster than the clock, so no lease ends early.
+ */
+export class LeaseClock {
+  #clockMs: number;
+  #timeMs = 0;
+
+  /** `clockMs` comes from a monotonic clock, here and below. */
+  constructor(clockMs: number) {
+    this.#clockMs = clockMs;
+  }
+
+  /** Milliseconds since the beginning. */
+  at(clockMs: number): number {
+    this.#timeMs += Math.min(Math.max(clockMs - this.#clockMs, 0), LEASE_TIME_STEP_MS_MAX);
+    this.#clockMs = clockMs;
+    return this.#timeMs;
   }
 }
 

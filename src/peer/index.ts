@@ -5,7 +5,6 @@
 
 export { channelOpener, type OpenChannel, type PeerTls } from './channel.ts';
 export * from './fetch-members.ts';
-export * from './fetch-state.ts';
 export * from './grpc-transport.ts';
 export { helloTo } from './hello.ts';
 export * from './interruption.ts';
@@ -13,4 +12,5 @@ export * from './limits.ts';
 export * from './log-throttle.ts';
 export * from './observer.ts';
 export * from './peer-service.ts';
+export { fetchState } from './state-transfer.ts';
 export * from './transport.ts';

@@ -7,6 +7,8 @@ import { type Bytes, type Clock, type Logger, RequestError, Status } from '../ba
 import {
   decodeAddressedRequest,
   decodeMembersRequest,
+  decodePeerFrame,
+  encodePeerAck,
   encodePeerMembers,
   type PeerMember,
   type PeerMembers,
@@ -24,12 +26,11 @@ import {
   SNAPSHOT_METHOD,
   STATE_METHOD,
 } from './hello.ts';
-import { IncomingMessages } from './incoming-messages.ts';
 import { IncomingSnapshot } from './incoming-snapshot.ts';
 import { SNAPSHOTS_RECEIVED_AT_ONCE_MAX } from './limits.ts';
 import { LogThrottle } from './log-throttle.ts';
 import type { PeerObserver } from './observer.ts';
-import { sendState } from './state-upload.ts';
+import { sendState } from './state-transfer.ts';
 import { StreamGuard } from './stream-guard.ts';
 import type { OutgoingSnapshot, PeerAddress, PeerReceiver } from './transport.ts';
 
@@ -126,4 +127,41 @@ export function candidateMethods(response: PeerMembers): ReadonlyMap<string, Met
     [MEMBERS_METHOD, { kind: 'unary', handler: list }],
     [MESSAGES_METHOD, { kind: 'duplex', handler: unavailable }],
   ]);
+}
+
+/**
+ * A stream of frames from another member: hello, then messages. A frame that requests an acknowledgement gets it when
+ * its messages are handed over.
+ */
+class IncomingMessages {
+  readonly #stream: DuplexStream;
+  readonly #guard: StreamGuard;
+  readonly #receiver: PeerReceiver;
+  readonly #observer: PeerObserver;
+
+  constructor(stream: DuplexStream, guard: StreamGuard, receiver: PeerReceiver, observer: PeerObserver) {
+    this.#stream = stream;
+    this.#guard = guard;
+    this.#receiver = receiver;
+    this.#observer = observer;
+    // While the peer does not read its acknowledgements, nothing is read from it.
+    stream.onWritable(() => stream.resume());
+  }
+
+  frame(bytes: Bytes): void {
+    const frame = this.#guard.read(decodePeerFrame, bytes);
+    if (frame === undefined) return;
+    // The peer may have been removed since its hello.
+    if (!(this.#guard.from === undefined ? this.#guard.greet(frame.hello) : this.#guard.isMember())) return;
+    if (this.#guard.from !== undefined) this.#observer.received(this.#guard.from, bytes.length);
+    for (const message of frame.messages) {
+      if (!this.#guard.admits(message)) return;
+      if (message.kind === 'installSnapshot') {
+        this.#guard.fail('a snapshot without its state');
+        return;
+      }
+      this.#receiver.receive(message);
+    }
+    if (!frame.quiet && !this.#stream.write(encodePeerAck(frame.number))) this.#stream.pause();
+  }
 }

@@ -22,8 +22,7 @@
  *     voters 1 2 3              4 has been removed meanwhile, and would return as a voter that never responds: rejected
  */
 
-import { type Configuration, isJoint, isSame } from './configuration.ts';
-import type { MemberId } from './member-id.ts';
+import { type Configuration, isJoint, isSame, type MemberId } from './configuration.ts';
 import type { Rejection } from './rejection.ts';
 
 /** One step. A promotion is addVoter of a learner, a demotion addLearner of a voter; removing takes either. */

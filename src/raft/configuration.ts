@@ -7,7 +7,12 @@
  *     decided by    majority of 1 2 3       majorities of 3 4 5 and 1 2 3        majority of 3 4 5
  */
 
-import type { MemberId } from './member-id.ts';
+/**
+ * Identifies a member: its 64-bit id as lower-case hexadecimal digits, as etcd prints it ('8e9e05c52164694d'). Raft
+ * never calculates with ids. A JS number cannot hold one, and a bigint is slow to hash and to compare. A short string
+ * is a good map key, sorts, and is readable in a trace.
+ */
+export type MemberId = string;
 
 /** All lists sorted, so that equal configurations are equal entry by entry. */
 export interface Configuration {

@@ -13,8 +13,7 @@
  * connections close. If it has also missed a heartbeat, its followers stop waiting for it (giveUpOnLeader).
  */
 
-import { membersOf } from './configuration.ts';
-import type { MemberId } from './member-id.ts';
+import { type MemberId, membersOf } from './configuration.ts';
 import type { MessageOf } from './message.ts';
 import { voteResult } from './quorum.ts';
 import { beginLeading } from './replication.ts';

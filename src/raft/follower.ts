@@ -3,9 +3,17 @@
  * index. What it accepts is acknowledged once it is on disk.
  */
 
-import { EntriesLostError } from './entries-lost.ts';
 import type { MessageOf } from './message.ts';
 import type { RaftState } from './state.ts';
+
+export class EntriesLostError extends Error {
+  override readonly name = 'EntriesLostError';
+
+  /** `acknowledged`: the last entry that the leader knows to be on this member's disk. */
+  constructor(acknowledged: number, lastIndex: number) {
+    super(`entry ${acknowledged} was acknowledged, and the log ends with entry ${lastIndex}`);
+  }
+}
 
 export function onAppendEntries(state: RaftState, message: MessageOf<'appendEntries'>): void {
   const { log } = state;

@@ -1,6 +1,7 @@
 /** Consensus. Start at raft.ts. */
 
 export type { ConfigurationChange, MemberChange } from './conf-change.ts';
+export type { MemberId } from './configuration.ts';
 export {
   type Configuration,
   configurationOf,
@@ -8,10 +9,9 @@ export {
   isJoint,
   membersOf,
 } from './configuration.ts';
-export { EntriesLostError } from './entries-lost.ts';
 export { type ConfigurationEntry, type Entry, type NormalEntry, type Position, type SnapshotMark } from './entry.ts';
+export { EntriesLostError } from './follower.ts';
 export { LIMITS_DEFAULT, type Limits } from './limits.ts';
-export type { MemberId } from './member-id.ts';
 export {
   addressed,
   type LeaderVerdict,

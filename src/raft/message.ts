@@ -7,8 +7,8 @@
 
 import type { Bytes } from '../base/index.ts';
 import type { ConfigurationChange } from './conf-change.ts';
+import type { MemberId } from './configuration.ts';
 import type { Entry, SnapshotMark } from './entry.ts';
-import type { MemberId } from './member-id.ts';
 import type { Rejection } from './rejection.ts';
 
 /**

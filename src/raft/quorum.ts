@@ -11,7 +11,7 @@
  * its own.
  */
 
-import type { MemberId } from './member-id.ts';
+import type { MemberId } from './configuration.ts';
 
 /** Two sets of voters that must agree; the second is empty unless a change is in progress. A Configuration is one. */
 export interface Voters {

@@ -18,7 +18,7 @@
 import { assert, type Bytes, unreachable } from '../base/index.ts';
 import { ApplyingBytes } from './applying.ts';
 import type { ConfigurationChange } from './conf-change.ts';
-import { type Configuration, configurationOf, EMPTY_CONFIGURATION } from './configuration.ts';
+import { type Configuration, configurationOf, EMPTY_CONFIGURATION, type MemberId } from './configuration.ts';
 import {
   awaitsOwnVote,
   campaign,
@@ -29,7 +29,6 @@ import {
   standForElection,
 } from './election.ts';
 import { onAppendEntries, onHeartbeat, onInstallSnapshot } from './follower.ts';
-import type { MemberId } from './member-id.ts';
 import type { Message, MessageOf, Proposal, RequestId } from './message.ts';
 import { onPropose, onProposeResponse, type ProposeResult, propose } from './proposal.ts';
 import type { RaftStatus, Ready, SoftState, Stored, Write } from './ready.ts';

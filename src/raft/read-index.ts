@@ -13,7 +13,7 @@
  * heartbeat, the next regular one has the same round.
  */
 
-import type { MemberId } from './member-id.ts';
+import type { MemberId } from './configuration.ts';
 import type { RequestId } from './message.ts';
 import { quorumIndex, type Voters } from './quorum.ts';
 

@@ -19,9 +19,8 @@
  *                 persisted(1)   -> ready {committed: x}                 applied only once it is on this disk too
  */
 
-import type { Configuration } from './configuration.ts';
+import type { Configuration, MemberId } from './configuration.ts';
 import type { Entry, SnapshotMark } from './entry.ts';
-import type { MemberId } from './member-id.ts';
 import type { LeaderVerdict, Message, RequestId } from './message.ts';
 import type { ProgressState } from './progress.ts';
 

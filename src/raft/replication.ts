@@ -16,10 +16,9 @@
 
 import { assert, EMPTY_BYTES, present } from '../base/index.ts';
 import { afterJoint } from './conf-change.ts';
-import { type Configuration, isJoint, isVoter, membersOf } from './configuration.ts';
+import { type Configuration, isJoint, isVoter, type MemberId, membersOf } from './configuration.ts';
 import { type Entry, entryBytes } from './entry.ts';
 import { Inflight } from './inflight.ts';
-import type { MemberId } from './member-id.ts';
 import type { MessageOf } from './message.ts';
 import { Progress } from './progress.ts';
 import { quorumIndex, voteResult } from './quorum.ts';

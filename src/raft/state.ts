@@ -5,12 +5,11 @@
  */
 
 import { assert, below, type Prng } from '../base/index.ts';
-import { type Configuration, isVoter } from './configuration.ts';
+import { type Configuration, isVoter, type MemberId } from './configuration.ts';
 import { ConfigurationHistory } from './configuration-history.ts';
 import type { Entry, SnapshotMark } from './entry.ts';
 import { checkedLimits, type Limits } from './limits.ts';
 import { Log } from './log.ts';
-import type { MemberId } from './member-id.ts';
 import { addressed, type MessageBody, type RequestId } from './message.ts';
 import { Outbox } from './outbox.ts';
 import type { Progress } from './progress.ts';

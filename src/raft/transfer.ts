@@ -9,7 +9,7 @@
  *        | -- timeoutNow ------>  |  term + 1, votes requested with `transfer` set
  */
 
-import type { MemberId } from './member-id.ts';
+import type { MemberId } from './configuration.ts';
 import type { Leadership, RaftState } from './state.ts';
 
 /**

@@ -5,6 +5,7 @@
  */
 
 import { type Clock, EMPTY_BYTES, type KeyRange, RequestError, Status } from '../base/index.ts';
+import { uint64Of } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import { reportOf } from '../node/index.ts';
 import {
@@ -21,7 +22,6 @@ import {
   rangeOfPrefix,
   requestedChildren,
   UsageWalks,
-  uint64Of,
   watchersOf,
 } from '../rpc/index.ts';
 import { WATCH_LATENCY_BOUNDS_MS } from '../watch/index.ts';

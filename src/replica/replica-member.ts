@@ -6,7 +6,7 @@ import { type HashAt, type MemberStatus, Reader, type Reads, type StoreReader } 
 import type { WatchableStore } from '../watch/index.ts';
 import type { UpstreamPermissions } from './auth/permissions.ts';
 import type { CopiedState } from './copy/copied-state.ts';
-import type { CopyDisk } from './copy/copy-disk.ts';
+import type { CopyDisk } from './copy/directory.ts';
 import type { Lag } from './copy/lag.ts';
 import type { UpstreamLeader } from './upstream/leader.ts';
 import type { Upstream } from './upstream/upstream.ts';

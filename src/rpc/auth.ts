@@ -13,7 +13,9 @@ import { randomInt } from 'node:crypto';
 import type { Caller } from '../auth/index.ts';
 import { type Bytes, type Clock, RequestError, STEP_RECORDS, Status } from '../base/index.ts';
 import {
+  decodeMessage,
   encodeAuthenticate,
+  encodeMessage,
   encodeUserAdd,
   encodeUserChangePassword,
   ProtoWriter,
@@ -22,14 +24,13 @@ import {
 } from '../codec/index.ts';
 import { authpb, etcdserverpb as pb } from '../gen/etcd.js';
 import type { AuthOutcome, Member, Proposal } from '../node/index.ts';
+import { Slices } from '../scheduler/index.ts';
 import { BOLT_KEY_BYTES_MAX } from '../snapshot/index.ts';
 import { type CallContext, CallError, type Message, type Method } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import type { JwtTokens } from './auth/jwt-tokens.ts';
 import type { Passwords } from './auth/passwords.ts';
-import { headerOf } from './header.ts';
-import { inSlices } from './in-slices.ts';
-import { decodeMessage, encodeMessage, headerFields } from './message.ts';
+import { headerFields, headerOf } from './header.ts';
 
 export interface AuthOptions {
   readonly member: Member;
@@ -151,7 +152,7 @@ class AuthService {
             ? await jwt.sign(name, checked.authRevision)
             : undefined;
       if (token !== undefined) {
-        return encodeMessage(pb.AuthenticateResponse, { header: headerFields(headerOf(this.#member)), token });
+        return encodeMessage(pb.AuthenticateResponse, { header: headerFields(this.#member), token });
       }
       if (attempt === AUTHENTICATE_TRIES_MAX) throw new RequestError('oldAuthRevision');
     }
@@ -174,7 +175,11 @@ class AuthService {
   async status(): Promise<Message> {
     await this.#member.readIndex();
     const { enabled, revision } = this.#member.auth;
-    return encodeMessage(pb.AuthStatusResponse, { header: this.#header(), enabled, authRevision: revision });
+    return encodeMessage(pb.AuthStatusResponse, {
+      header: headerFields(this.#member),
+      enabled,
+      authRevision: revision,
+    });
   }
 
   async getUser(request: Bytes, call: CallContext): Promise<Message> {
@@ -213,7 +218,12 @@ class AuthService {
   async #list<T>(items: readonly T[], encoded: (item: T) => Bytes): Promise<Message> {
     const header = headerOf(this.#member);
     const writer = new ProtoWriter();
-    await inSlices(this.#options.clock, items, STEP_RECORDS, (item) => writer.bytesField(2, encoded(item)));
+    const slices = new Slices(this.#options.clock);
+    // From last to first, because the writer works backwards.
+    for (let i = items.length - 1; i >= 0; i--) {
+      writer.bytesField(2, encoded(items[i] as T));
+      if (i % STEP_RECORDS === 0 && slices.isOver) await slices.next();
+    }
     writeHeader(writer, header);
     return writer.finish();
   }
@@ -221,11 +231,7 @@ class AuthService {
   /** The response to a change is only a header. */
   async #change(proposal: Proposal): Promise<Message> {
     const { revision } = outcomeOf(await this.#member.propose(proposal));
-    return encodeMessage(pb.AuthEnableResponse, { header: headerFields(headerOf(this.#member, revision)) });
-  }
-
-  #header(): Readonly<Record<string, unknown>> {
-    return headerFields(headerOf(this.#member));
+    return encodeMessage(pb.AuthEnableResponse, { header: headerFields(this.#member, revision) });
   }
 }
 

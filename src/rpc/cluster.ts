@@ -1,11 +1,11 @@
 /** etcdserverpb.Cluster: lists the members and changes them. Every response has all members after the change. */
 
 import { type Bytes, RequestError } from '../base/index.ts';
+import { decodeMessage, encodeMessage, uint64Of } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import type { ClusterMember, Member } from '../node/index.ts';
 import type { Message, Method } from '../wire/index.ts';
-import { headerOf } from './header.ts';
-import { decodeMessage, encodeMessage, headerFields, uint64Of } from './message.ts';
+import { headerFields } from './header.ts';
 
 /** `promoted` is called after each attempt to promote a learner, with the reason if it was rejected. */
 export function clusterMethods(
@@ -64,7 +64,7 @@ async function memberPromote(member: Member, request: Bytes): Promise<Message> {
 
 /** Membership is not in the store, so the header has no revision, as in etcd. */
 function respond(member: Member): Readonly<Record<string, unknown>> {
-  return { header: headerFields(headerOf(member, 0)), members: member.members().map(fieldsOf) };
+  return { header: headerFields(member, 0), members: member.members().map(fieldsOf) };
 }
 
 function fieldsOf(member: ClusterMember): object {

@@ -7,3 +7,11 @@ import type { StoreReader } from '../node/index.ts';
 export function headerOf(member: StoreReader, revision: number = member.revision): ResponseHeader {
   return { clusterId: member.clusterId, memberId: member.memberId, revision, term: member.term };
 }
+
+/** The same as a field of a generated class. */
+export function headerFields(
+  member: StoreReader,
+  revision: number = member.revision,
+): Readonly<Record<string, unknown>> {
+  return { cluster_id: member.clusterId, member_id: member.memberId, revision, raft_term: member.term };
+}

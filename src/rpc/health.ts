@@ -4,9 +4,9 @@
  */
 
 import { type Bytes, RequestError } from '../base/index.ts';
+import { decodeMessage, encodeMessage } from '../codec/index.ts';
 import { grpc } from '../gen/etcd.js';
 import type { CallContext, Message, Method, SendStream } from '../wire/index.ts';
-import { decodeMessage, encodeMessage } from './message.ts';
 
 const { HealthCheckRequest, HealthCheckResponse } = grpc.health.v1;
 const { ServingStatus } = HealthCheckResponse;

@@ -7,8 +7,10 @@ import { type Bytes, type Key, STEP_RECORDS, type Steps } from '../base/index.ts
 import {
   decodeLeaseGrant,
   decodeLeaseRevoke,
+  decodeMessage,
   encodeHeader,
   encodeLeaseResponse,
+  int64Of,
   joined,
   type ListWriter,
   ProtoWriter,
@@ -18,7 +20,6 @@ import { etcdserverpb as pb } from '../gen/etcd.js';
 import type { CallContext, Message, Method } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import { type KeepAliveOptions, KeepAliveStream } from './keep-alive-stream.ts';
-import { decodeMessage, int64Of } from './message.ts';
 import { respond } from './response/respond.ts';
 
 /** The other calls need what keepalives need. */

@@ -5,11 +5,11 @@
  *     --key-file /etc/b.key is not the key of --cert-file /etc/a.pem
  */
 
+import type { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { messageOf } from '../base/index.ts';
-import { certificatesIn, privateKeyIn, revocationListsIn } from './pem.ts';
+import { certificatesIn, pemOf, privateKeyIn, revocationListsIn } from './pem.ts';
 import { type RevocationList, readRevocationList } from './revocation-list.ts';
-import { trustAnchor } from './trust-anchor.ts';
 
 /** A file, and the flag that named it. */
 export interface FlagFile {
@@ -108,4 +108,24 @@ function read<T>({ flag, path }: FlagFile, parse: (file: Buffer) => T): T {
   } catch (error) {
     throw new CredentialError(`--${flag} ${path} ${messageOf(error)}`, { cause: error });
   }
+}
+
+/** OpenSSL's addition to a certificate: SEQUENCE { SEQUENCE { OID serverAuth, OID clientAuth } }. */
+const TRUSTED_FOR_TLS: Buffer = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
+
+/**
+ * Lets a CA be trusted although another one has signed its certificate. So a server can trust only the
+ * CA that issues its clients' certificates, and not all that the CA above has ever signed.
+ *
+ *     root --signs--> issuer --signs--> client
+ *                     `- trusted
+ *
+ * Go, and so etcd, accepts any trusted certificate as the end of a chain. OpenSSL continues up to a certificate that
+ * signed itself, unless the file says what the certificate is trusted for. (Node's option for this,
+ * allowPartialTrustChain, has no effect on servers.)
+ *
+ * In PEM form, for the option `ca`.
+ */
+function trustAnchor(certificate: X509Certificate): string {
+  return pemOf('TRUSTED CERTIFICATE', Buffer.concat([certificate.raw, TRUSTED_FOR_TLS]));
 }

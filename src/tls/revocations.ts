@@ -6,9 +6,10 @@
  */
 
 import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import tls from 'node:tls';
+import { certificatesIn } from './pem.ts';
 import { originOf, type RevocationList } from './revocation-list.ts';
-import { issuerOf } from './shown-chain.ts';
-import { systemCas } from './system-cas.ts';
 
 /** A certificate with those above it, up to one that signed itself or whose issuer is unknown. */
 export interface ChainedCertificate {
@@ -81,3 +82,65 @@ function chainOf(certificate: ChainedCertificate): ChainedCertificate[] {
 
 const endOf = (lists: readonly RevocationList[]): number =>
   Math.max(...lists.map(({ nextUpdate = Number.POSITIVE_INFINITY }) => nextUpdate));
+
+/**
+ * Follows the chain that the other side of a connection has presented, up to a trusted CA.
+ *
+ * Node does not report which chain OpenSSL has verified. It links the certificates by their names, in the order in
+ * which they were sent. So an expired or forged certificate could hide a revoked one of the same name.
+ *
+ * The trusted CA at which the chain ends. Undefined if a certificate on the way is out of date at `wallMs`, or
+ * is not signed by the next one.
+ */
+function issuerOf(
+  chain: readonly { readonly raw: Buffer }[],
+  trusted: readonly X509Certificate[],
+  wallMs: number,
+): X509Certificate | undefined {
+  let below: X509Certificate | undefined;
+  for (const { raw } of chain) {
+    const one = new X509Certificate(raw);
+    if (below !== undefined && !(one.ca && isInDate(one, wallMs) && isSignedBy(below, one))) return undefined;
+    const ca = trusted.find((known) => known.raw.equals(raw) || isSignedBy(one, known));
+    if (ca !== undefined) return ca;
+    below = one;
+  }
+  return undefined;
+}
+
+function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+}
+
+function isInDate({ validFrom, validTo }: X509Certificate, wallMs: number): boolean {
+  return Date.parse(validFrom) <= wallMs && wallMs <= Date.parse(validTo);
+}
+
+/** OpenSSL's store on Debian and Alpine, and on Red Hat's systems. */
+const OPENSSL_FILES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/cert.pem'];
+
+/** Kept, because parsing them takes a tenth of a second. */
+let listed: readonly X509Certificate[] | undefined;
+
+/**
+ * The CAs that Node trusts where no file names any.
+ *
+ * Node does not list OpenSSL's own store (--use-openssl-ca), so its file is read.
+ */
+function systemCas(): readonly X509Certificate[] {
+  // Node 20 does not have this function.
+  const { getCACertificates } = tls as { readonly getCACertificates?: () => readonly string[] };
+  listed ??= [...new Set([...tls.rootCertificates, ...(getCACertificates?.() ?? [])])]
+    .map((pem) => new X509Certificate(pem))
+    .concat(OPENSSL_FILES.flatMap(caCertificatesIn));
+  return listed.concat([process.env['NODE_EXTRA_CA_CERTS'], process.env['SSL_CERT_FILE']].flatMap(caCertificatesIn));
+}
+
+function caCertificatesIn(path: string | undefined): readonly X509Certificate[] {
+  try {
+    return path === undefined ? [] : certificatesIn(readFileSync(path));
+  } catch {
+    // Node ignores such a file, too.
+    return [];
+  }
+}

@@ -4,10 +4,9 @@
  */
 
 import { KEY_INFINITY, type Key } from '../base/index.ts';
-import { childFor, childOf } from './inner-page.ts';
 import { PageKey } from './page-key.ts';
 import type { PageSums } from './page-sums.ts';
-import type { Pages } from './pages.ts';
+import { childFor, childOf, type Pages } from './pages.ts';
 
 /** Whether the key with these numbers was alive. */
 export type WasAlive = (words: Uint32Array, at: number) => boolean;

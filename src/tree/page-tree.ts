@@ -19,12 +19,11 @@
  */
 
 import { assert, KEY_INFINITY, type Key } from '../base/index.ts';
-import { childFor, childOf, childrenOf } from './inner-page.ts';
 import { type KeyCursor, LeafCursor } from './key-cursor.ts';
 import { PageCount, type WasAlive } from './page-count.ts';
 import { commonLength, PageKey, Tails } from './page-key.ts';
 import { HAS_PAST, IS_ALIVE, PageSums, type TraitsOf } from './page-sums.ts';
-import { Pages } from './pages.ts';
+import { childFor, childOf, childrenOf, Pages } from './pages.ts';
 
 /**
  * A page with fewer keys is joined with a neighbour. That is well under half a page, so the next delete does not undo a

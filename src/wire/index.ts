@@ -18,7 +18,6 @@ export * from './message-pump.ts';
 export type { CallListener, ClientCall } from './native/client-call.ts';
 export * from './native/client-connection.ts';
 export * from './native/server.ts';
-export * from './observer.ts';
 export * from './port.ts';
 export * from './port-mux.ts';
 export * from './server.ts';

@@ -4,11 +4,10 @@
  */
 
 import type { Duplex } from 'node:stream';
-import type { Clock } from '../base/index.ts';
+import type { Clock, Status } from '../base/index.ts';
 import type { HeldBytes } from './held-bytes.ts';
 import type { HttpResponse } from './http/route.ts';
-import type { CallObserver } from './observer.ts';
-import type { Methods } from './port.ts';
+import type { Method, Methods } from './port.ts';
 
 export interface GrpcLimits {
   /** The largest message from a client. A larger one gets ResourceExhausted. */
@@ -24,6 +23,26 @@ export interface GrpcLimits {
 
 /** Serves a request that is not gRPC, unless that needs HTTP/1. Never rejects. `url` is the path with its query. */
 export type ServeHttp = (method: string, url: string) => Promise<HttpResponse | 'http1Only'>;
+
+/**
+ * What a server reports about its calls, for the metrics. Called for each message, so implementations must be quick.
+ */
+export interface MethodObserver {
+  /** A call has begun. */
+  started(): void;
+  /** A message came in; bytes without gRPC's prefix. */
+  received(bytes: number): void;
+  /** A message was handed over for sending. */
+  sent(bytes: number): void;
+  /** A call is over: completed or cancelled. Once for each call that started. */
+  handled(status: Status, seconds: number): void;
+}
+
+/** Called once for each method when the server is made. */
+export type CallObserver = (method: string, kind: Method['kind']) => MethodObserver;
+
+/** Observes nothing. */
+export const unobserved: CallObserver = () => ({ started() {}, received() {}, sent() {}, handled() {} });
 
 export interface GrpcServerOptions extends GrpcLimits {
   readonly methods: Methods;

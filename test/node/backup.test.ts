@@ -1,9 +1,9 @@
 /** Backups that cannot be made. Any error but a RequestError reaches the client as "internal error". */
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { encodeMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Node } from '../../src/node/index.ts';
-import { encodeMessage } from '../../src/rpc/message.ts';
 import { SNAPSHOTS_OPEN_MAX } from '../../src/storage/backend/state-snapshot.ts';
 import { MemoryCluster } from '../support/memory-cluster.ts';
 

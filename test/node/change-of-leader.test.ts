@@ -2,10 +2,9 @@
 
 import { afterEach, expect, test } from 'vitest';
 import { bytesOf, RequestError } from '../../src/base/index.ts';
-import { raftId } from '../../src/codec/index.ts';
+import { encodeMessage, raftId } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Outcome, Proposal } from '../../src/node/index.ts';
-import { encodeMessage } from '../../src/rpc/message.ts';
 import { ELECTION_TICKS, MemoryCluster, type MemoryMember, TICK_MS } from '../support/memory-cluster.ts';
 
 const ELECTION_MS = ELECTION_TICKS * TICK_MS;

@@ -5,10 +5,9 @@
 
 import { expect, test } from 'vitest';
 import { bytesOf, SeededPrng } from '../../src/base/index.ts';
-import { raftId } from '../../src/codec/index.ts';
+import { encodeMessage, raftId } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Node } from '../../src/node/index.ts';
-import { encodeMessage } from '../../src/rpc/message.ts';
 import { FRESH_SEED } from '../support/fresh-seed.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 

@@ -2,10 +2,9 @@
 
 import { expect, test } from 'vitest';
 import { bytesOf, present } from '../../src/base/index.ts';
-import { encodeCompaction } from '../../src/codec/index.ts';
+import { encodeCompaction, encodeMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Outcome } from '../../src/node/index.ts';
-import { encodeMessage } from '../../src/rpc/message.ts';
 import { BackendFailedError } from '../../src/storage/index.ts';
 import { SPARE_RETRY_MS } from '../../src/storage/wal/wal-segment.ts';
 import { MemoryCluster } from '../support/memory-cluster.ts';

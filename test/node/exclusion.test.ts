@@ -5,12 +5,11 @@
 
 import { expect, test } from 'vitest';
 import type { FailpointName } from '../../src/base/index.ts';
-import { encodeInternalRequest, encodeMemberAttributes } from '../../src/codec/index.ts';
+import { encodeInternalRequest, encodeMemberAttributes, encodeMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { type ClusterMember, Membership } from '../../src/machine/index.ts';
 import { Exclusions } from '../../src/node/membership/exclusion.ts';
 import type { Entry } from '../../src/raft/index.ts';
-import { encodeMessage } from '../../src/rpc/message.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 
 const STATES = ['new', 'existing'] as const;

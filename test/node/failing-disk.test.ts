@@ -5,8 +5,8 @@
 
 import { expect, test } from 'vitest';
 import { bytesOf, present } from '../../src/base/index.ts';
+import { encodeMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { encodeMessage } from '../../src/rpc/message.ts';
 import { FailingDisk } from '../support/failing-disk.ts';
 import { FRESH_SEED } from '../support/fresh-seed.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';

@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { bytesOf } from '../../src/base/index.ts';
+import { encodeMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { encodeMessage } from '../../src/rpc/message.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 
 const PUTS = 80;

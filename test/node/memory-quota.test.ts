@@ -2,11 +2,16 @@
 
 import { expect, test } from 'vitest';
 import { bytesOf } from '../../src/base/index.ts';
-import { encodeAlarm, encodeCompaction, encodeLeaseGrant, encodeLeaseRevoke } from '../../src/codec/index.ts';
+import {
+  encodeAlarm,
+  encodeCompaction,
+  encodeLeaseGrant,
+  encodeLeaseRevoke,
+  encodeMessage,
+} from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Outcome, Proposal } from '../../src/node/index.ts';
 import type { MemoryLimits } from '../../src/node/quota/memory-quota.ts';
-import { encodeMessage } from '../../src/rpc/message.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 
 const LIMIT_BYTES = 300_000;

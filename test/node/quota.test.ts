@@ -2,11 +2,11 @@
 
 import { expect, test } from 'vitest';
 import { bytesOf, SILENT_LOGGER } from '../../src/base/index.ts';
+import { encodeMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Alarm } from '../../src/machine/index.ts';
 import type { Proposal } from '../../src/node/member.ts';
 import { Quota } from '../../src/node/quota/quota.ts';
-import { encodeMessage } from '../../src/rpc/message.ts';
 
 const QUOTA_BYTES = 1_000_000;
 

@@ -2,10 +2,10 @@
 
 import { expect, test, vi } from 'vitest';
 import { bytesOf } from '../../src/base/index.ts';
+import { encodeMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Node } from '../../src/node/index.ts';
 import { RESEND_MS_MAX, RESEND_MS_MIN } from '../../src/node/log/snapshot-backoff.ts';
-import { encodeMessage } from '../../src/rpc/message.ts';
 import type { OrderedTable } from '../../src/storage/backend/ordered-table.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 import { MemoryTables } from '../support/memory-tables.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { RequestError } from '../../src/base/index.ts';
 import { joined } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { downgrade } from '../../src/rpc/downgrade.ts';
+import { downgrade } from '../../src/rpc/maintenance.ts';
 import { FakeMember } from '../support/fake-member.ts';
 
 const { CANCEL, ENABLE, VALIDATE } = pb.DowngradeRequest.DowngradeAction;

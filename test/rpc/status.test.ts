@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { joined } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
-import { status } from '../../src/rpc/status.ts';
+import { status } from '../../src/rpc/maintenance.ts';
 import { FakeMember } from '../support/fake-member.ts';
 
 test.each([

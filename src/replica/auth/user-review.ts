@@ -9,8 +9,8 @@
  */
 
 import { type Bytes, EMPTY_BYTES, type KeyRange, keyOf, RangeSet, rangeOf } from '../../base/index.ts';
+import { encodeMessage } from '../../codec/index.ts';
 import { authpb, etcdserverpb as pb } from '../../gen/etcd.js';
-import { encodeMessage } from '../../rpc/index.ts';
 import { CallError, type CallMetadata } from '../../wire/index.ts';
 import { isUnavailable } from '../upstream/connection.ts';
 import { EVERYTHING } from '../upstream/messages.ts';

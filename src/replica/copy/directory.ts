@@ -10,6 +10,7 @@
  */
 
 import { type Bytes, bigintAsText, decodeJson, encodeJson, type Logger } from '../../base/index.ts';
+import type { DiskStatus } from '../../node/index.ts';
 import {
   BackendCorruptError,
   type BackendOptions,
@@ -165,6 +166,31 @@ export class ReplicaDirectory {
   async #names(): Promise<string[]> {
     const names = await this.#options.tables.list(this.#path);
     return names.filter((name) => /^db-\d{1,15}$/.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
+  }
+}
+
+/**
+ * Reports the state of the copy's disk. While the disk is full, the replica falls behind and still serves reads.
+ */
+export class CopyDisk {
+  readonly #path: string;
+  readonly #logger: Logger;
+  #state: DiskStatus['state'] = 'writable';
+
+  constructor(path: string, logger: Logger) {
+    this.#path = path;
+    this.#logger = logger;
+  }
+
+  get status(): DiskStatus {
+    return { part: 'store', path: this.#path, state: this.#state };
+  }
+
+  changed(isFull: boolean): void {
+    this.#state = isFull ? 'full' : 'writable';
+    const path = this.#path;
+    if (isFull) this.#logger.warn('the disk below the copy is full: it falls behind until there is space', { path });
+    else this.#logger.info('there is space for the copy again', { path });
   }
 }
 

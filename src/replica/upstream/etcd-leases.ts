@@ -4,9 +4,9 @@
  */
 
 import { type Bytes, type Clock, EMPTY_BYTES, type Key, STEP_ITEMS } from '../../base/index.ts';
-import { ProtoReader } from '../../codec/index.ts';
+import { encodeMessage, ProtoReader } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
-import { encodeMessage, LEASE_KEYS_MAX, type LeasePage } from '../../rpc/index.ts';
+import { LEASE_KEYS_MAX, type LeasePage } from '../../rpc/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 
 const LEASES = '/etcdserverpb.Lease/LeaseLeases';

@@ -4,8 +4,8 @@
  */
 
 import { type Bytes, EMPTY_BYTES } from '../../base/index.ts';
+import { uint64Of } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
-import { uint64Of } from '../../rpc/index.ts';
 import { type CallContext, CallError } from '../../wire/index.ts';
 import type { Upstream } from './upstream.ts';
 

@@ -4,10 +4,9 @@
  */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, KEY_INFINITY, type KeyRange } from '../../base/index.ts';
-import { ProtoReader } from '../../codec/index.ts';
+import { encodeMessage, ProtoReader } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import { decodeKeyValue, type KeyValue } from '../../mvcc/index.ts';
-import { encodeMessage } from '../../rpc/index.ts';
 
 export interface UpstreamHeader {
   readonly clusterId: bigint;

@@ -1,9 +1,8 @@
 /** The watch messages that a split stream sends or rewrites. */
 
 import type { Bytes } from '../../base/index.ts';
-import { type EncodedMessage, fragmentsOf, ProtoReader } from '../../codec/index.ts';
+import { type EncodedMessage, encodeMessage, fragmentsOf, ProtoReader } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
-import { encodeMessage } from '../../rpc/index.ts';
 
 // Fields and tags of a WatchResponse: proto/rpc.proto.
 const WATCH_ID_FIELD = 2;

@@ -13,12 +13,11 @@ import {
   rangeOf,
   Status,
 } from '../../base/index.ts';
-import { decodeWatchRequest, fragmentsOf, ProtocolError } from '../../codec/index.ts';
+import { decodeWatchRequest, fragmentsOf, ProtocolError, uint64Of } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import type { EndedLease } from '../../node/index.ts';
 import { type Call, type CallContext, type CallStatus, type Interceptor, type Message, OK } from '../../wire/index.ts';
 import type { JsonHandler } from '../http/console/json-call.ts';
-import { uint64Of } from '../message.ts';
 import { callerFields, isDenial, resultFields, subjectFields } from './audit-line.ts';
 import { numberField, revisionOf } from './peek.ts';
 import { mayChange, type Subject, shortNameOf, subjectReader } from './subject.ts';

@@ -1,8 +1,9 @@
 /** The plain HTTP routes of the client port. */
 
 import { CLUSTER_VERSION, SERVER_VERSION, STORAGE_VERSION } from '../../base/index.ts';
+import type { StoreReader } from '../../node/index.ts';
+import { descriptorLimit } from '../../ops/index.ts';
 import { getOnly, type HttpHandler, type HttpResponse, type HttpRoutes } from '../../wire/index.ts';
-import { debugVars } from './debug-vars.ts';
 import { type ProbeOptions, probeRoutes } from './probes.ts';
 
 export interface HttpRoutesOptions extends ProbeOptions {
@@ -41,4 +42,30 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRoutes {
     ['/debug/vars', getOnly(() => json(debugVars(options.member)))],
     ['/debug/watchers', getOnly(() => json(shownWatchers(options)))],
   ]);
+}
+
+/**
+ * /debug/vars: the variables of Go's `expvar` that etcd publishes. Some metric collectors read them.
+ */
+function debugVars(member: StoreReader): object {
+  const { heapTotal, heapUsed, rss } = process.memoryUsage();
+  return {
+    // Without the arguments: they may contain a password, and everybody who reaches the port can read this.
+    cmdline: [process.title],
+    file_descriptor_limit: descriptorLimit(),
+    memstats: { Alloc: heapUsed, Sys: rss, HeapAlloc: heapUsed, HeapSys: heapTotal },
+    'raft.status': raftStatus(member),
+  };
+}
+
+function raftStatus(member: StoreReader): object {
+  const { appliedIndex, committedIndex, leader, term } = member.status();
+  return {
+    id: member.memberId.toString(16),
+    term,
+    commit: committedIndex,
+    lead: leader.toString(16),
+    raftState: leader === member.memberId ? 'StateLeader' : 'StateFollower',
+    applied: appliedIndex,
+  };
 }

@@ -4,6 +4,7 @@
  */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, equalBytes, keyOf, RequestError } from '../../base/index.ts';
+import { decodeMessage, encodeMessage, int64Of } from '../../codec/index.ts';
 import { v3electionpb as pb } from '../../gen/etcd.js';
 import type { Member } from '../../node/index.ts';
 import {
@@ -14,8 +15,7 @@ import {
   type SendStream,
   Writable,
 } from '../../wire/index.ts';
-import { headerOf } from '../header.ts';
-import { decodeMessage, encodeMessage, headerFields, int64Of } from '../message.ts';
+import { headerFields } from '../header.ts';
 import { type RecipeOptions, type Slot, WaitQueue } from './wait-queue.ts';
 
 export function electionMethods(member: Member, options: RecipeOptions): readonly (readonly [string, Method])[] {
@@ -57,7 +57,7 @@ class ElectionService {
       const { key, createRevision, lease: session, revision } = slot;
       return encodeMessage(pb.CampaignResponse, {
         // The revision of the candidacy, not of the victory, as in etcd.
-        header: this.#header(revision),
+        header: headerFields(this.#member, revision),
         leader: { name: name ?? EMPTY_BYTES, key: bytesOf(key), rev: createRevision, lease: session },
       });
     } catch (error) {
@@ -71,14 +71,14 @@ class ElectionService {
     const { leader, value } = decodeMessage(pb.ProclaimRequest, request);
     const revision = await this.#queue(leader?.name, call).put(slotOf(leader), value ?? EMPTY_BYTES);
     if (revision === undefined) throw new RequestError('electionNotLeader');
-    return encodeMessage(pb.ProclaimResponse, { header: this.#header(revision) });
+    return encodeMessage(pb.ProclaimResponse, { header: headerFields(this.#member, revision) });
   }
 
   async leader(request: Bytes, call: CallContext): Promise<Message> {
     const { name } = decodeMessage(pb.LeaderRequest, request);
     const { kv, revision } = await this.#queue(name, call).head();
     if (kv === undefined) throw new RequestError('electionNoLeader');
-    return encodeMessage(pb.LeaderResponse, { header: this.#header(revision), kv: kv.message });
+    return encodeMessage(pb.LeaderResponse, { header: headerFields(this.#member, revision), kv: kv.message });
   }
 
   /** Reports the leader and its value from now on. A client that reads slowly gets the newest state, not each one. */
@@ -87,7 +87,9 @@ class ElectionService {
     const writable = new Writable(stream, call);
     try {
       await this.#queue(name, call).follow((kv, revision) =>
-        writable.write(encodeMessage(pb.LeaderResponse, { header: this.#header(revision), kv: kv.message })),
+        writable.write(
+          encodeMessage(pb.LeaderResponse, { header: headerFields(this.#member, revision), kv: kv.message }),
+        ),
       );
     } catch (error) {
       if (!call.cancelled || callStatusOf(error) === undefined) throw error;
@@ -98,15 +100,11 @@ class ElectionService {
   async resign(request: Bytes, call: CallContext): Promise<Message> {
     const { leader } = decodeMessage(pb.ResignRequest, request);
     const revision = await this.#queue(leader?.name, call).leave(slotOf(leader));
-    return encodeMessage(pb.ResignResponse, { header: this.#header(revision) });
+    return encodeMessage(pb.ResignResponse, { header: headerFields(this.#member, revision) });
   }
 
   #queue(name: Bytes | null | undefined, call: CallContext): WaitQueue {
     return new WaitQueue(keyOf(name ?? EMPTY_BYTES), this.#options, call);
-  }
-
-  #header(revision: number): Readonly<Record<string, unknown>> {
-    return headerFields(headerOf(this.#member, revision));
   }
 }
 

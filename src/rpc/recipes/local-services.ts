@@ -4,10 +4,9 @@
  */
 
 import { type Bytes, bytesOf, type Key, present } from '../../base/index.ts';
-import { collected, joined, numberOf } from '../../codec/index.ts';
+import { collected, decodeMessage, encodeMessage, int64Of, joined, numberOf } from '../../codec/index.ts';
 import { mvccpb, etcdserverpb as pb } from '../../gen/etcd.js';
 import type { CallContext, Methods } from '../../wire/index.ts';
-import { decodeMessage, encodeMessage, int64Of } from '../message.ts';
 
 /** The fields of a key-value that recipes need. */
 export interface FoundKeyValue {

@@ -4,11 +4,11 @@
  */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, keyOf } from '../../base/index.ts';
+import { decodeMessage, encodeMessage, int64Of } from '../../codec/index.ts';
 import { v3lockpb as pb } from '../../gen/etcd.js';
 import type { Member } from '../../node/index.ts';
 import type { CallContext, Message, Method } from '../../wire/index.ts';
-import { headerOf } from '../header.ts';
-import { decodeMessage, encodeMessage, headerFields, int64Of } from '../message.ts';
+import { headerFields } from '../header.ts';
 import { LocalServices } from './local-services.ts';
 import { type RecipeOptions, WaitQueue } from './wait-queue.ts';
 
@@ -26,7 +26,7 @@ async function lock(member: Member, options: RecipeOptions, request: Bytes, call
   try {
     const revision = await queue.waitUntilFirst(slot);
     return encodeMessage(pb.LockResponse, {
-      header: headerFields(headerOf(member, revision)),
+      header: headerFields(member, revision),
       key: bytesOf(slot.key),
     });
   } catch (error) {
@@ -38,5 +38,5 @@ async function lock(member: Member, options: RecipeOptions, request: Bytes, call
 async function unlock(member: Member, options: RecipeOptions, request: Bytes, call: CallContext): Promise<Message> {
   const { key } = decodeMessage(pb.UnlockRequest, request);
   const revision = await new LocalServices(options.methods, call).delete(keyOf(key ?? EMPTY_BYTES));
-  return encodeMessage(pb.UnlockResponse, { header: headerFields(headerOf(member, revision)) });
+  return encodeMessage(pb.UnlockResponse, { header: headerFields(member, revision) });
 }

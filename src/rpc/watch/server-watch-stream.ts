@@ -18,7 +18,7 @@
  * - If the time slice for requests is over, each stream waits with one request, and is paused meanwhile.
  */
 
-import { type Bytes, ERRORS, rangeOf, STEP_BYTES, STEP_ITEMS, Status } from '../../base/index.ts';
+import { type Bytes, ERRORS, type ErrorCode, rangeOf, STEP_BYTES, STEP_ITEMS, Status } from '../../base/index.ts';
 import {
   decodeWatchRequest,
   lengthOf,
@@ -30,11 +30,11 @@ import {
   ALL_WATCHERS,
   type Watcher,
   type WatchReader,
+  type WatchRejection,
   type WatchResponse,
   type WatchStream,
 } from '../../watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream, Message } from '../../wire/index.ts';
-import { NO_SUCH_WATCHER, REJECTIONS, rejectionOf } from './cancel-reasons.ts';
 import { isChunked, type Messages } from './delivery.ts';
 import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
@@ -52,6 +52,31 @@ const SHARE_MESSAGES_MAX = 256;
 /** The metadata in which a replica describes itself when it opens its watch. */
 export const REPLICA_METADATA = 'watchraft-replica';
 const REPLICA_METADATA_CHARS_MAX = 1000;
+
+/** Why a watch was rejected, in etcd's words where it has them. */
+const REJECTIONS: Readonly<Record<WatchRejection, string>> = {
+  emptyRange: 'mvcc: watcher range is empty',
+  duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
+  illegalId: 'mvcc: watch ID must not be negative or beyond 2^53',
+  closed: 'mvcc: watch stream is closed',
+};
+
+const NO_SUCH_WATCHER = 'mvcc: watcher does not exist';
+
+/**
+ * The codes as gRPC's Go library writes them: a rejection by auth contains the whole error as that library prints it.
+ */
+const GO_CODES: Readonly<Partial<Record<Status, string>>> = {
+  [Status.permissionDenied]: 'PermissionDenied',
+  [Status.unauthenticated]: 'Unauthenticated',
+  [Status.invalidArgument]: 'InvalidArgument',
+};
+
+/** Why auth forbids a watch. */
+function rejectionOf(code: ErrorCode): string {
+  const { status, text } = ERRORS[code];
+  return `rpc error: code = ${GO_CODES[status] ?? 'Unknown'} desc = ${text}`;
+}
 
 /** Reasons not to read the stream, as bits. */
 type PauseReason = 1 | 2;

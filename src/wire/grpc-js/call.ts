@@ -5,8 +5,8 @@ import type { Metadata } from '@grpc/grpc-js';
 import { Status } from '../../base/index.ts';
 import { commonNameOf } from '../../tls/index.ts';
 import { STOPPED } from '../call-status.ts';
-import type { MethodObserver } from '../observer.ts';
 import type { CallContext } from '../port.ts';
+import type { MethodObserver } from '../server.ts';
 
 /** What grpc-js's calls of every kind have. */
 export interface GrpcJsSurface {

@@ -11,11 +11,9 @@ import { type Bytes, Status, TIMER_MS_MAX } from '../../base/index.ts';
 import { collected, isStreamed, lengthOf } from '../../codec/index.ts';
 import { callStatusOf, INTERNAL, STOPPED } from '../call-status.ts';
 import { Connections } from '../connections.ts';
-import type { MethodObserver } from '../observer.ts';
 import type { CallStatus, DuplexHandler, Message, Method, ServerStreamHandler, UnaryHandler } from '../port.ts';
-import type { GrpcServer, GrpcServerOptions } from '../server.ts';
+import type { GrpcServer, GrpcServerOptions, MethodObserver } from '../server.ts';
 import { GrpcJsCall } from './call.ts';
-import { deserialized, serialized } from './message.ts';
 import { GrpcJsDuplexStream, GrpcJsSendStream } from './stream.ts';
 
 export class GrpcJsServer implements GrpcServer {
@@ -154,3 +152,41 @@ function statusObject(status: CallStatus): Partial<grpc.StatusObject> {
   // oxlint-disable-next-line typescript/no-unsafe-enum-assignment -- both enums have gRPC's numbers
   return { code: status.code, details: status.message };
 }
+
+/**
+ * Messages as grpc-js takes them. It copies what a serializer returns behind gRPC's five-byte prefix:
+ *
+ *     output = allocate(5 + given.byteLength)     given.copy(output, 5)
+ *
+ * and uses nothing else of it. So the chunks of a message can copy themselves and need not be joined first. A response
+ * of 60 MB is copied once instead of twice, and each event makes one buffer less.
+ */
+class Chunks {
+  readonly byteLength: number;
+  readonly #chunks: readonly Bytes[];
+
+  constructor(chunks: readonly Bytes[]) {
+    this.#chunks = chunks;
+    this.byteLength = lengthOf(chunks);
+  }
+
+  copy(to: Uint8Array, begin: number): void {
+    let at = begin;
+    for (const chunk of this.#chunks) {
+      to.set(chunk, at);
+      at += chunk.length;
+    }
+  }
+}
+
+/** The serializer of every method. */
+function serialized(message: Message): Buffer {
+  if (!(message instanceof Uint8Array)) {
+    // grpc-js uses only those methods of a Buffer that Chunks has.
+    return new Chunks(message) as unknown as Buffer;
+  }
+  return Buffer.isBuffer(message) ? message : Buffer.from(message.buffer, message.byteOffset, message.length);
+}
+
+/** The deserializer of every method. */
+const deserialized = (buffer: Buffer): Bytes => buffer;

@@ -12,8 +12,8 @@ import { type Bytes, Status } from '../../base/index.ts';
 import { collected, isStreamed, lengthOf } from '../../codec/index.ts';
 import { OK, STOPPED } from '../call-status.ts';
 import { MessagePump } from '../message-pump.ts';
-import type { MethodObserver } from '../observer.ts';
 import type { CallStatus, DuplexStream, Message, SendStream } from '../port.ts';
+import type { MethodObserver } from '../server.ts';
 import type { GrpcJsCall } from './call.ts';
 
 /**

@@ -5,11 +5,11 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { promisify } from 'node:util';
 import { present } from '../../base/index.ts';
 import { Connections } from '../connections.ts';
 import { HeldBytes, type Holder } from '../held-bytes.ts';
 import { HttpAccess } from './access.ts';
-import { compressed } from './compressed.ts';
 import { type ExchangeHandler, NodeExchange, splitUrl } from './exchange.ts';
 import { cleanPath, type HttpResponse, type HttpRoutes, plainError, redirect } from './route.ts';
 
@@ -192,4 +192,30 @@ function whole(
   more: Readonly<Record<string, string>>,
 ): Required<HttpResponse> {
   return { status, headers: { ...more, ...headers, 'Content-Length': String(Buffer.byteLength(body)) }, body };
+}
+
+interface SentResponse {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string | Buffer;
+}
+
+/** Shorter responses fit into a few packets as they are. */
+const BYTES_MIN = 8 * 1024;
+/** The fastest. Higher levels take twice as long for a few percent. */
+const LEVEL = 1;
+
+/**
+ * Compresses long responses for clients that accept gzip: Prometheus gets 187 kB of metrics as 13 kB.
+ *
+ * Runs in Node's thread pool. `accepted` is the request's Accept-Encoding.
+ */
+async function compressed(response: Required<HttpResponse>, accepted = ''): Promise<SentResponse> {
+  if (response.body.length < BYTES_MIN || !/\bgzip\b(?!\s*;\s*q=0(?:\.0*)?\s*(?:,|$))/i.test(accepted)) return response;
+  // Loaded only here: few members send so much.
+  const { gzip } = process.getBuiltinModule('node:zlib');
+  const body = await promisify(gzip)(response.body, { level: LEVEL });
+  const vary = [response.headers['Vary'], 'Accept-Encoding'].filter(Boolean).join(', ');
+  const headers = { 'Content-Encoding': 'gzip', 'Content-Length': String(body.length), Vary: vary };
+  return { status: response.status, headers: { ...response.headers, ...headers }, body };
 }

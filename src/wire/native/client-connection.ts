@@ -27,10 +27,10 @@ import {
 } from './frame.ts';
 import { FrameParser, type FrameSink } from './frame-parser.ts';
 import { HeaderDecoder } from './header-decoder.ts';
+import type { HeaderField } from './header-table.ts';
 import { Keepalive } from './keepalive.ts';
 import { CONNECTION_WINDOW_BYTES, HEADER_LIST_BYTES_MAX } from './limits.ts';
 import { headersFrame } from './response-headers.ts';
-import { NO_STATUS, responseStatus } from './response-status.ts';
 import { clientSettings, INITIAL_SETTINGS, settingsAfter, windowAdded } from './settings.ts';
 import { Transmitter } from './transmitter.ts';
 
@@ -331,6 +331,40 @@ function requestHeaders({ scheme, authority }: ClientConnectionOptions, path: st
     ],
     false,
   );
+}
+
+const NO_STATUS: CallStatus = {
+  code: Status.unknown,
+  message: 'the server has ended the call without a status',
+};
+
+/**
+ * Reads the outcome of a call from response headers: gRPC's status, or why this is not a gRPC response.
+ *
+ * Undefined if the response has only begun. `fields` is undefined if the headers were too large.
+ */
+function responseStatus(fields: readonly HeaderField[] | undefined, isEnd: boolean): CallStatus | undefined {
+  if (fields === undefined) return { code: Status.internal, message: 'an answer with too many headers' };
+  const headers = new Map(fields.map(({ name, value }) => [name, value]));
+  const http = headers.get(':status') ?? '200';
+  const code = headers.get('grpc-status');
+  if (code === undefined) {
+    if (http !== '200') return { code: Status.unknown, message: `the server answers with the status ${http} of HTTP` };
+    return isEnd ? NO_STATUS : undefined;
+  }
+  const status = Object.values(Status).find((one) => String(one) === code) ?? Status.unknown;
+  return { code: status, message: decoded(headers.get('grpc-message') ?? '') };
+}
+
+/** gRPC writes a byte that is not printable ASCII as %XX. */
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch (error) {
+    // gRPC requires that an invalid encoding is passed on as it is.
+    if (error instanceof URIError) return text;
+    throw error;
+  }
 }
 
 function resetStatus(payload: Buffer): CallStatus {

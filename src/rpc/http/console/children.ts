@@ -1,5 +1,6 @@
 /**
- * One level of the tree that slashes make of the keys, without reading what lies below it.
+ * Pages of keys for the console: a search, or one level of the tree that slashes make of the keys. A level is listed
+ * without reading what lies below it:
  *
  *     keys      /jobs/1/log  /jobs/1/state  /jobs/2/log  /motd          prefix '/'
  *     reads     first key from '/'        -> /jobs/1/log                'jobs/' is a folder: continue at '/jobs0'
@@ -11,9 +12,10 @@
 
 import { type Clock, KEY_INFINITY, type Key, type KeyRange, prefixEnd } from '../../../base/index.ts';
 import { decodeKeyValue } from '../../../mvcc/index.ts';
-import { type Member } from '../../../node/index.ts';
+import type { Member } from '../../../node/index.ts';
 import { Slices } from '../../../scheduler/index.ts';
 import { firstKeyOf } from '../first-key.ts';
+import type { JsonFields } from './json-call.ts';
 
 const SEPARATOR = '/';
 
@@ -87,4 +89,80 @@ export function firstKeysIn(member: Pick<Member, 'range'>): FirstKeys {
       return { key, modRevision, version };
     });
   };
+}
+
+/** After this time a page is returned with what it has. */
+const PAGE_MS = 200;
+
+/** Keys that are read at once. */
+const KEYS_READ = 100;
+
+interface SearchRequest {
+  /** The beginning of all keys that are looked at. */
+  readonly prefix: Key;
+  /** Where to continue; '' to begin. */
+  readonly from: Key;
+  readonly limit: number;
+  readonly text: Key;
+}
+
+/**
+ * Finds keys by any part of their names. It looks at one key after the other, so a page ends after a while and says
+ * where to continue. What begins with the text is left out: the tree shows it, and there may be millions.
+ *
+ *     keys  /app/1  /old/App  /old/map  app        text 'app'        ->  /app/1  /old/App
+ */
+export async function keysWith(
+  firstOf: FirstKeys,
+  { prefix, from, limit, text }: SearchRequest,
+  clock: Clock,
+): Promise<Children> {
+  const { key: first, end = KEY_INFINITY } = rangeOfPrefix(prefix);
+  const wanted = lowered(text);
+  const children: FoundKey[] = [];
+  const begun = clock.now();
+  const slices = new Slices(clock);
+  let next = from > first ? from : first;
+  while (next < end && children.length < limit && clock.now() < begun + PAGE_MS) {
+    await slices.next();
+    const read = await firstOf({ key: next, end }, KEYS_READ);
+    if (read.length === 0) return { children, next: '' };
+    for (const found of read) {
+      if (children.length === limit) break;
+      next = found.key.startsWith(text) ? prefixEnd(text) : `${found.key}\0`;
+      if (found.key.startsWith(text)) break;
+      if (lowered(found.key).includes(wanted)) children.push(found);
+    }
+  }
+  return { children, next: next < end ? next : '' };
+}
+
+/** Only the letters of ASCII: the others are bytes here, and not letters. */
+const lowered = (key: Key): string => key.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+
+/** Entries on a page. */
+const CHILDREN_MAX = 100;
+
+export const prefixOf = (fields: JsonFields): Key => textOf(fields, 'prefix');
+
+/**
+ * The keys that the console requests, a page at a time: one level of the tree, or those with some text in their names.
+ *
+ *     {"prefix":"/jobs/"}             the folders and keys right below
+ *     {"prefix":"","with":"job"}      every key that has it
+ */
+export function requestedChildren(firstOf: FirstKeys, fields: JsonFields, clock: Clock): Promise<Children> {
+  const page = {
+    prefix: prefixOf(fields),
+    from: textOf(fields, 'from'),
+    limit: Math.min(Math.max(Number(fields['limit']) || CHILDREN_MAX, 1), CHILDREN_MAX),
+  };
+  const text = textOf(fields, 'with');
+  if (text !== '') return keysWith(firstOf, { ...page, text }, clock);
+  return childrenOf(firstOf, { ...page, folders: fields['folders'] !== false }, clock);
+}
+
+function textOf(fields: JsonFields, name: string): string {
+  const value = fields[name];
+  return typeof value === 'string' ? value : '';
 }

@@ -13,10 +13,9 @@ import { WATCH_LATENCY_BOUNDS_MS, type WatchableStore } from '../../../watch/ind
 import type { Method, Methods } from '../../../wire/index.ts';
 import type { Accounting } from '../../activity/accounting.ts';
 import type { Callers } from '../../auth/callers.ts';
-import { firstKeysIn, rangeOfPrefix } from './children.ts';
+import { firstKeysIn, prefixOf, rangeOfPrefix, requestedChildren } from './children.ts';
 import { clusterAsSeen } from './cluster.ts';
 import { fieldsIn, type JsonFields, type JsonHandler } from './json-call.ts';
-import { prefixOf, requestedChildren } from './key-request.ts';
 import { leasesSeenBy } from './leases.ts';
 import { UsageWalks } from './usage.ts';
 

@@ -3,8 +3,8 @@
 import { type Clock, RequestError } from '../../../base/index.ts';
 import type { Store, UsageQuery, UsageReport } from '../../../mvcc/index.ts';
 import { Slices } from '../../../scheduler/index.ts';
+import { prefixOf } from './children.ts';
 import type { JsonFields } from './json-call.ts';
-import { prefixOf } from './key-request.ts';
 
 export const USAGE_DEPTH_MAX = 16;
 export const USAGE_LIMIT_MAX = 1000;

@@ -16,6 +16,7 @@ import {
   callStatusOf,
   type ExchangeHandler,
   type HttpExchange,
+  type HttpResponse,
   INTERNAL,
   type Method,
   type MethodObserver,
@@ -24,11 +25,11 @@ import {
   timeoutMsOf,
 } from '../../../wire/index.ts';
 import { GatewayCall } from './gateway-call.ts';
-import { errorBody } from './http-status.ts';
+import { errorBody, httpStatusOf } from './http-status.ts';
 import { requestOf } from './json-request.ts';
 import { JsonError } from './json-text.ts';
 import { JsonValues } from './json-values.ts';
-import { GATEWAY_PATHS } from './paths.ts';
+import { GATEWAY_PATHS, isGatewayPath } from './paths.ts';
 import { type MethodShape, Shapes } from './shape.ts';
 
 export interface GatewayOptions {
@@ -58,6 +59,17 @@ export function gatewayExchanges(options: GatewayOptions): ReadonlyMap<string, E
     handlers.set(path, (exchange) => void route.serve(exchange));
   }
   return handlers;
+}
+
+/** The response to an unknown path, or to a known one without POST. Undefined if the path is not the gateway's. */
+export function gatewayMissing(path: string): HttpResponse | undefined {
+  if (!isGatewayPath(path)) return undefined;
+  const isKnown = GATEWAY_PATHS.has(path);
+  const status: CallStatus = isKnown
+    ? { code: Status.unimplemented, message: 'Method Not Allowed' }
+    : { code: Status.notFound, message: 'Not Found' };
+  const headers = { 'Content-Type': 'application/json', ...(isKnown ? { Allow: 'POST' } : {}) };
+  return { status: httpStatusOf(status), headers, body: errorBody(status) };
 }
 
 class GatewayRoute {
