@@ -2,13 +2,13 @@
 
 import { type ArchiverSettings, parseSpan } from '../archive/index.ts';
 import { countOf, readCommandFlags } from './command-flags.ts';
+import type { ConfigSources } from './flags/environment.ts';
 import { variableOf } from './flags/flag-table.ts';
+import type { Runtime } from './flags/help.ts';
 import { ConfigError } from './flags/note.ts';
-import { unquoted } from './flags/unquoted.ts';
 import { isSecure } from './flags/url.ts';
-import type { Runtime } from './flags/usage.ts';
-import { type ConfigSources, serverConfigOf, type UpstreamConfig } from './replica-config.ts';
-import { ownVariableOf, readReplicaFlags } from './replica-flags.ts';
+import { unquoted } from './flags/user-text.ts';
+import { ownVariableOf, readReplicaFlags, serverConfigOf, type UpstreamConfig } from './replica-config.ts';
 
 export const ARCHIVE_USAGE = `Usage:
 

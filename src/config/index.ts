@@ -8,16 +8,20 @@ export { type Environment } from './flags/environment.ts';
 export { type Flag } from './flags/flag.ts';
 export { FLAGS } from './flags/flag-table.ts';
 export { parseValue } from './flags/flag-value.ts';
+export { type Runtime } from './flags/help.ts';
 export { ConfigError, type Note } from './flags/note.ts';
 export { Settings } from './flags/settings.ts';
-export { readText } from './flags/text-file.ts';
 export { isSecure, type MemberUrl, parseUrls } from './flags/url.ts';
-export { type Runtime } from './flags/usage.ts';
+export { readText } from './flags/user-text.ts';
 export { clusterIdOf, memberIdOf } from './member-id.ts';
 export { configured, type Parsed, parse } from './parse.ts';
-export type { UpstreamConfig } from './replica-config.ts';
-export { type ReplicaConfig, replicaConfig } from './replica-config.ts';
-export { REPLICA_USAGE, sharedFlags } from './replica-flags.ts';
+export {
+  REPLICA_USAGE,
+  type ReplicaConfig,
+  replicaConfig,
+  sharedFlags,
+  type UpstreamConfig,
+} from './replica-config.ts';
 export { REVERT_USAGE, type RevertConfig, revertConfig } from './revert-config.ts';
 export {
   bootstrapProblem,

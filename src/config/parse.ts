@@ -15,10 +15,10 @@ import { readCommandLine } from './flags/command-line.ts';
 import { readConfigFile } from './flags/config-file.ts';
 import { type Environment, readEnvironment } from './flags/environment.ts';
 import { variableOf } from './flags/flag-table.ts';
+import { helpText, type Runtime, USAGE, versionText } from './flags/help.ts';
 import { ConfigError, type Note } from './flags/note.ts';
 import { Settings } from './flags/settings.ts';
-import { unquoted } from './flags/unquoted.ts';
-import { helpText, type Runtime, USAGE, versionText } from './flags/usage.ts';
+import { unquoted } from './flags/user-text.ts';
 import { configOf, type ServerConfig } from './server-config.ts';
 
 export type Parsed =

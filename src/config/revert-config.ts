@@ -2,10 +2,9 @@
 
 import type { Bytes } from '../base/index.ts';
 import type { TransportOptions } from '../client/index.ts';
-import { countOf, readCommandFlags } from './command-flags.ts';
-import { CONNECTION_FLAGS, CONNECTION_USAGE, connectionOf } from './connection-config.ts';
+import { CONNECTION_FLAGS, CONNECTION_USAGE, connectionOf, countOf, readCommandFlags } from './command-flags.ts';
+import type { ConfigSources } from './flags/environment.ts';
 import { ConfigError } from './flags/note.ts';
-import type { ConfigSources } from './replica-config.ts';
 
 export const REVERT_USAGE: string = `Usage:
 

@@ -3,14 +3,12 @@
 import type { RepairSettings } from '../node/index.ts';
 import type { WireKind } from '../wire/index.ts';
 import { type AuthConfig, authConfig, authNotes } from './auth-config.ts';
-import { type ConsoleMode, consoleMode, hostNames } from './console-config.ts';
 import { type DiscoveryConfig, discoveryConfig } from './discovery-config.ts';
 import { durationOf } from './flags/amount.ts';
 import { ConfigError, type Note } from './flags/note.ts';
 import type { Settings } from './flags/settings.ts';
 import { type MemberUrl, parseUrl, partsOf, ValueError } from './flags/url.ts';
 import { type AuditConfig, auditConfig, type LogConfig, logConfig } from './log-config.ts';
-import { repairConfig } from './repair-config.ts';
 import { checkTls, type TlsConfig, tlsConfig, tlsNotes } from './tls-config.ts';
 
 export interface ServerConfig {
@@ -375,3 +373,35 @@ export function bootstrapProblem(config: ServerConfig): string | undefined {
 
 /** `localhost` is the only name that every host resolves alike. */
 const resolved = (url: string): string => url.replace('://localhost:', '://127.0.0.1:');
+
+type ConsoleMode = 'full' | 'read-only' | 'off';
+
+const CONSOLE_MODES: Readonly<Record<string, ConsoleMode>> = { false: 'off', 'read-only': 'read-only' };
+
+const consoleMode = (settings: Settings): ConsoleMode => CONSOLE_MODES[settings.text('console')] ?? 'full';
+
+/** Names under which browsers may know this member, in lower case; '*' is any. */
+function hostNames(settings: Settings): ReadonlySet<string> {
+  const advertised = settings.urls('advertise-client-urls').map(({ host }) => host);
+  return new Set([...settings.names('host-whitelist'), ...advertised].map((host) => host.toLowerCase()));
+}
+
+function repairConfig(settings: Settings): RepairSettings {
+  return {
+    rejoin: settings.boolean('auto-rejoin'),
+    promoteLearners: settings.boolean('auto-promote-learners'),
+    recoverSpace: settings.boolean('auto-recover-space'),
+    minHistory: minHistoryOf(settings.text('auto-recover-space-min-history') || '0'),
+  };
+}
+
+function minHistoryOf(text: string): RepairSettings['minHistory'] {
+  if (/^\d+$/.test(text)) return { revisions: Number(text) };
+  const ms = durationOf(text);
+  if (ms === undefined || ms < 0) {
+    throw new ConfigError(
+      `invalid --auto-recover-space-min-history "${text}": a number of revisions or a duration such as 10m is wanted`,
+    );
+  }
+  return ms === 0 ? { revisions: 0 } : { ms };
+}

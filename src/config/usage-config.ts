@@ -4,10 +4,16 @@ import { keyOf } from '../base/index.ts';
 import type { TransportOptions } from '../client/index.ts';
 import type { UsageQuery } from '../mvcc/index.ts';
 import { USAGE_DEPTH_MAX, USAGE_LIMIT_MAX } from '../rpc/index.ts';
-import { type CommandFlags, countOf, readCommandFlags } from './command-flags.ts';
-import { CONNECTION_FLAGS, CONNECTION_USAGE, connectionOf } from './connection-config.ts';
+import {
+  CONNECTION_FLAGS,
+  CONNECTION_USAGE,
+  type CommandFlags,
+  connectionOf,
+  countOf,
+  readCommandFlags,
+} from './command-flags.ts';
+import type { ConfigSources } from './flags/environment.ts';
 import { ConfigError } from './flags/note.ts';
-import type { ConfigSources } from './replica-config.ts';
 
 export const USAGE_COMMAND_USAGE: string = `Usage:
 

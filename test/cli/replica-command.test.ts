@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from 'vitest';
 import { replicaCommand } from '../../src/cli/replica-command.ts';
-import { readReplicaFlags } from '../../src/config/replica-flags.ts';
+import { readReplicaFlags } from '../../src/config/replica-config.ts';
 
 const RUNTIME = { node: 'v20.20.2', platform: 'linux', architecture: 'x64', version: '0.1.0', commit: undefined };
 const UPSTREAM = '--upstream=http://etcd-1:2379';

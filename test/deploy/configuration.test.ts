@@ -10,7 +10,7 @@ import { describe, expect, test } from 'vitest';
 import { parseAllDocuments, parse as parseYaml } from 'yaml';
 import { archiveConfig } from '../../src/config/archive-config.ts';
 import { parse } from '../../src/config/parse.ts';
-import { readReplicaFlags } from '../../src/config/replica-flags.ts';
+import { readReplicaFlags } from '../../src/config/replica-config.ts';
 import { bootstrapProblem } from '../../src/config/server-config.ts';
 import { hasTools } from '../support/tools.ts';
 import { TOP, textOf } from './project.ts';

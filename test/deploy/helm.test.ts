@@ -6,7 +6,7 @@ import { parseAllDocuments, parse as parseYaml } from 'yaml';
 import { present, WATCHRAFT_VERSION } from '../../src/base/index.ts';
 import { archiveConfig } from '../../src/config/archive-config.ts';
 import { parse } from '../../src/config/parse.ts';
-import { readReplicaFlags } from '../../src/config/replica-flags.ts';
+import { readReplicaFlags } from '../../src/config/replica-config.ts';
 import { bootstrapProblem, type ServerConfig } from '../../src/config/server-config.ts';
 import { hasTools } from '../support/tools.ts';
 import { TOP, textOf } from './project.ts';

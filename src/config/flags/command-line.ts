@@ -9,8 +9,8 @@
 import type { Flag } from './flag.ts';
 import { flagCalled, meantBy } from './flag-table.ts';
 import type { Settings } from './settings.ts';
-import { unquoted } from './unquoted.ts';
 import { ValueError } from './url.ts';
+import { unquoted } from './user-text.ts';
 
 export type CommandLine =
   | { readonly kind: 'read' }

@@ -23,8 +23,8 @@ import { flagOfKey, isGroup, withMeaning } from './config-keys.ts';
 import type { Flag, FlagType } from './flag.ts';
 import { ConfigError, type Note } from './note.ts';
 import type { Settings } from './settings.ts';
-import { unquoted } from './unquoted.ts';
 import { ValueError } from './url.ts';
+import { unquoted } from './user-text.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
 

@@ -3,8 +3,8 @@
 import { FLAGS, meantBy, variableOf } from './flag-table.ts';
 import { ConfigError, type Note } from './note.ts';
 import { type Settings, successorOf } from './settings.ts';
-import { unquoted } from './unquoted.ts';
 import { ValueError } from './url.ts';
+import { unquoted } from './user-text.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -48,4 +48,10 @@ export function readEnvironment(environment: Environment, settings: Settings): N
     notes.push({ level: 'warn', message: 'unrecognized environment variable', fields });
   }
   return notes;
+}
+
+/** What a command reads beside its arguments. */
+export interface ConfigSources {
+  readonly environment: Environment;
+  readonly readFile: (path: string) => string;
 }
