@@ -3,11 +3,10 @@
 
 import { writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import type { Runtime } from '../config/index.ts';
-import { readText } from '../config/index.ts';
+import { type Runtime, readText } from '../config/index.ts';
+import type { ProgramIo } from './command.ts';
 import { enableCompileCache } from './compile-cache.ts';
 import { versionProblem } from './node-version.ts';
-import type { ProgramIo } from './program-io.ts';
 
 const STDOUT = 1;
 const STDERR = 2;
@@ -51,49 +50,27 @@ async function main(): Promise<number> {
   // Deprecations concern library authors, not readers of the log: grpc-js uses a peer's address where TLS expects a
   // host name.
   process.noDeprecation = true;
-  if (process.argv[2] === 'snapshot') return await snapshot(process.argv.slice(3));
-  const program = runtime(manifest);
-  if (process.argv[2] === 'replica') return await replica(process.argv.slice(3), program);
-  if (process.argv[2] === 'archive') return await archive(process.argv.slice(3), program);
-  if (process.argv[2] === 'revert') return await revert(process.argv.slice(3));
-  if (process.argv[2] === 'usage') return await usage(process.argv.slice(3));
-  if (process.argv[2] === 'top') return await top(process.argv.slice(3));
-  return await member(process.argv.slice(2), program);
+  return await run(process.argv.slice(2), runtime(manifest));
 }
 
-async function member(argv: readonly string[], program: Runtime): Promise<number> {
-  const { memberCommand } = await import('./member-command.ts');
-  return await memberCommand(argv, program, IO);
-}
-
-async function snapshot(argv: readonly string[]): Promise<number> {
-  const { snapshotProgram } = await import('./snapshot/snapshot-command.ts');
-  return await snapshotProgram(argv, IO);
-}
-
-async function replica(argv: readonly string[], program: Runtime): Promise<number> {
-  const { replicaCommand } = await import('./replica-command.ts');
-  return await replicaCommand(argv, program, IO);
-}
-
-async function archive(argv: readonly string[], program: Runtime): Promise<number> {
-  const { archiveCommand } = await import('./archive/archive-command.ts');
-  return await archiveCommand(argv, program, IO);
-}
-
-async function revert(argv: readonly string[]): Promise<number> {
-  const { revertCommand } = await import('./archive/revert-command.ts');
-  return await revertCommand(argv, IO);
-}
-
-async function usage(argv: readonly string[]): Promise<number> {
-  const { usageCommand } = await import('./usage/usage-command.ts');
-  return await usageCommand(argv, IO);
-}
-
-async function top(argv: readonly string[]): Promise<number> {
-  const { topCommand } = await import('./usage/top-command.ts');
-  return await topCommand(argv, IO);
+async function run(argv: readonly string[], program: Runtime): Promise<number> {
+  const [command, ...rest] = argv;
+  switch (command) {
+    case 'snapshot':
+      return (await import('./snapshot/snapshot-command.ts')).snapshotProgram(rest, IO);
+    case 'replica':
+      return (await import('./replica-command.ts')).replicaCommand(rest, program, IO);
+    case 'archive':
+      return (await import('./archive/archive-command.ts')).archiveCommand(rest, program, IO);
+    case 'revert':
+      return (await import('./archive/revert-command.ts')).revertCommand(rest, IO);
+    case 'usage':
+      return (await import('./usage/usage-command.ts')).usageCommand(rest, IO);
+    case 'top':
+      return (await import('./usage/top-command.ts')).topCommand(rest, IO);
+    default:
+      return (await import('./member-command.ts')).memberCommand(argv, program, IO);
+  }
 }
 
 process.exitCode = await main();

@@ -1,11 +1,10 @@
 /** `watchraft` without a command: reads the configuration, opens the log, and runs a member until it stops. */
 
 import type { Logger } from '../base/index.ts';
-import type { Note, Runtime } from '../config/index.ts';
-import { parse } from '../config/index.ts';
+import { type Note, parse, type Runtime } from '../config/index.ts';
 import { createLogger } from '../ops/index.ts';
 import { startFields, startServer, welcome } from '../server/index.ts';
-import type { ProgramIo } from './program-io.ts';
+import type { ProgramIo } from './command.ts';
 
 /** Resolves to the exit code. */
 export async function memberCommand(argv: readonly string[], runtime: Runtime, io: ProgramIo): Promise<number> {

@@ -7,7 +7,7 @@ import type { Target } from '../../src/archive/target/target.ts';
 import { type Bytes, keyOf, SILENT_LOGGER } from '../../src/base/index.ts';
 import { archiveCommand } from '../../src/cli/archive/archive-command.ts';
 import { revertCommand } from '../../src/cli/archive/revert-command.ts';
-import type { ProgramIo } from '../../src/cli/program-io.ts';
+import type { ProgramIo } from '../../src/cli/command.ts';
 import { snapshotCommand } from '../../src/cli/snapshot/snapshot-command.ts';
 import type { Client } from '../../src/client/index.ts';
 import { RealClock } from '../../src/clock/index.ts';

@@ -3,9 +3,8 @@
 import { ARCHIVE_USAGE, archiveConfig, type Runtime } from '../../config/index.ts';
 import { createLogger } from '../../ops/index.ts';
 import { runArchiver } from '../../server/index.ts';
-import type { ProgramIo } from '../program-io.ts';
+import { EXIT_ERROR, type ProgramIo, runCommand } from '../command.ts';
 import { archiveStatus } from './archive-status.ts';
-import { EXIT_ERROR, runCommand } from './command.ts';
 
 /** `argv` begins after the word `archive`. Resolves to the exit code. */
 export function archiveCommand(argv: readonly string[], runtime: Runtime, io: ProgramIo): Promise<number> {

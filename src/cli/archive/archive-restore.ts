@@ -13,8 +13,9 @@ import {
   writeSnapshot,
 } from '../../archive/index.ts';
 import { NodeDisk } from '../../storage/index.ts';
-import type { ProgramIo } from '../program-io.ts';
-import { archiveAt, counted, wantedPoint, withProgress } from './command.ts';
+import type { ProgramIo } from '../command.ts';
+import { counted } from '../text.ts';
+import { archiveAt, wantedPoint, withProgress } from './open-archive.ts';
 
 export interface ArchiveRestore {
   readonly location: string;

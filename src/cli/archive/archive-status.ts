@@ -2,9 +2,9 @@
 
 import { type Archive, describePoint, formatTime, type Gap, nameOf, type Point, verify } from '../../archive/index.ts';
 import { ConfigError, readCommandFlags } from '../../config/index.ts';
-import type { ProgramIo } from '../program-io.ts';
-import { sizeText } from '../snapshot/snapshot-status.ts';
-import { archiveAt, counted, EXIT_ERROR, withProgress } from './command.ts';
+import { EXIT_ERROR, type ProgramIo } from '../command.ts';
+import { counted, sizeText } from '../text.ts';
+import { archiveAt, withProgress } from './open-archive.ts';
 
 /** After this many intervals without a heartbeat, the archiver is reported as silent. */
 const SILENT_INTERVALS = 5;

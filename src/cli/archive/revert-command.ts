@@ -14,9 +14,9 @@ import {
 } from '../../archive/index.ts';
 import { type Client, ClientError, connect } from '../../client/index.ts';
 import { REVERT_USAGE, type RevertConfig, revertConfig } from '../../config/index.ts';
-import type { ProgramIo } from '../program-io.ts';
-import { shownKey } from '../shown-key.ts';
-import { archiveAt, counted, EXIT_ERROR, runCommand, wantedPoint, withProgress } from './command.ts';
+import { EXIT_ERROR, type ProgramIo, runCommand } from '../command.ts';
+import { counted, shownKey } from '../text.ts';
+import { archiveAt, wantedPoint, withProgress } from './open-archive.ts';
 
 const LINES_PER_WRITE = 1000;
 

@@ -14,7 +14,7 @@ import { parseArgs } from 'node:util';
 import { type Logger, messageOf } from '../../base/index.ts';
 import { ConfigError, parseValue } from '../../config/index.ts';
 import { createLogger } from '../../ops/index.ts';
-import type { ProgramIo } from '../program-io.ts';
+import type { ProgramIo } from '../command.ts';
 import { restoreFile } from './snapshot-restore.ts';
 import { snapshotStatus } from './snapshot-status.ts';
 

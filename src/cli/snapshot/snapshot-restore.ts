@@ -7,15 +7,14 @@ import { type FileHandle, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from '../../base/index.ts';
 import { RealClock } from '../../clock/index.ts';
-import type { Note } from '../../config/index.ts';
-import { bootstrapProblem, parse, type ServerConfig } from '../../config/index.ts';
+import { bootstrapProblem, type Note, parse, type ServerConfig } from '../../config/index.ts';
 import { restoreSnapshot } from '../../node/index.ts';
 import { describedCluster } from '../../server/index.ts';
 import { EtcdImport, fromPeerSnapshot, type SnapshotFile, withSnapshotFile } from '../../snapshot/index.ts';
 import { errorCode, LevelDatabases, NodeDisk, openDataDirectory } from '../../storage/index.ts';
 import { replicaCopy } from './replica-copy.ts';
 
-/** The log of the new member has nothing in it, and restarts when the member starts. */
+/** The new member's log is empty, so a small segment is enough. */
 const LOG_BYTES: number = 1024 * 1024;
 
 export interface RestoreRequest {
@@ -30,7 +29,7 @@ export interface RestoreRequest {
   readonly logger: Logger;
 }
 
-/** Rejects with what is wrong, and leaves nothing behind then. */
+/** If it rejects, it leaves nothing behind. */
 export async function restoreFile({ file, build, server, bump, checksHash, logger }: RestoreRequest): Promise<void> {
   const config = configOf(server);
   const problem = bootstrapProblem(config);
@@ -47,7 +46,7 @@ export async function restoreFile({ file, build, server, bump, checksHash, logge
       hash.catch(() => undefined);
       logger.info('restoring snapshot', { path: file, 'data-dir': dataDirectory });
       const restoring = restoreInto(config, snapshot, hash, bump, logger);
-      // If the file has changed, that says more than what followed from it.
+      // A wrong hash is reported first, because it explains any error of the restore.
       await Promise.allSettled([restoring]);
       await hash;
       const revision = await restoring;

@@ -2,6 +2,7 @@
 
 import { SERVER_VERSION } from '../../base/index.ts';
 import { type SnapshotFile, summarizeEtcd, summarizePeerSnapshot, withSnapshotFile } from '../../snapshot/index.ts';
+import { sizeText } from '../text.ts';
 import { replicaCopy } from './replica-copy.ts';
 
 type StatusFormat = 'simple' | 'table' | 'json' | 'fields';
@@ -49,17 +50,6 @@ function formatted(status: SnapshotStatus, format: StatusFormat): string {
     default:
       return format satisfies never;
   }
-}
-
-const UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];
-
-/** '2.1 MB': thousands, one digit behind the point below ten. A half is rounded to the even number, as etcdutl does. */
-export function sizeText(bytes: number): string {
-  const power = bytes < 10 ? 0 : Math.min(UNITS.length - 1, Math.floor(Math.log10(bytes) / 3));
-  const value = Math.floor((bytes / 1000 ** power) * 10 + 0.5) / 10;
-  if (bytes >= 10 && value < 10) return `${value.toFixed(1)} ${UNITS[power]}`;
-  const below = Math.floor(value);
-  return `${value - below === 0.5 ? below + (below % 2) : Math.round(value)} ${UNITS[power]}`;
 }
 
 function boxed(head: readonly string[], row: readonly string[]): string {

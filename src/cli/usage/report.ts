@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import { Status } from '../../base/index.ts';
 import { type Client, ClientError } from '../../client/index.ts';
 import { methodFor } from '../../rpc/index.ts';
-import { shownKey } from '../shown-key.ts';
+import { shownKey } from '../text.ts';
 
 export async function fetchReport<T>(client: Client, name: string, fields: object, deadlineMs: number): Promise<T> {
   try {

@@ -5,9 +5,8 @@ import { messageOf, prefixEnd } from '../../base/index.ts';
 import { type Client, ClientError, connect } from '../../client/index.ts';
 import { TOP_USAGE, topConfig } from '../../config/index.ts';
 import type { ClientReport, ClientsReport, ExpensiveRequest } from '../../rpc/index.ts';
-import { runCommand } from '../archive/command.ts';
-import type { ProgramIo, Screen } from '../program-io.ts';
-import { sizeText } from '../snapshot/snapshot-status.ts';
+import { type ProgramIo, runCommand, type Screen } from '../command.ts';
+import { sizeText } from '../text.ts';
 import {
   countText,
   fetchReport,

@@ -13,10 +13,9 @@ import {
 } from '../../mvcc/index.ts';
 import { EtcdImport, fromPeerSnapshot, withSnapshotFile } from '../../snapshot/index.ts';
 import type { RecordSink } from '../../storage/index.ts';
-import { runCommand } from '../archive/command.ts';
-import type { ProgramIo } from '../program-io.ts';
+import { type ProgramIo, runCommand } from '../command.ts';
 import { replicaCopy } from '../snapshot/replica-copy.ts';
-import { sizeText } from '../snapshot/snapshot-status.ts';
+import { sizeText } from '../text.ts';
 import { countText, fetchReport, jsonLine, keyField, keyText, type TextColumn, tableLines } from './report.ts';
 
 const DEADLINE_MS = 120_000;

@@ -1,4 +1,4 @@
-/** What the commands that read an archive share: help, errors, the choice of a point, and a progress line. */
+/** What the commands that read an archive share: opening it, the choice of a point, and a progress line. */
 
 import {
   type Archive,
@@ -11,32 +11,7 @@ import {
 } from '../../archive/index.ts';
 import { messageOf } from '../../base/index.ts';
 import { ConfigError, countOf } from '../../config/index.ts';
-import type { ProgramIo } from '../program-io.ts';
-
-export const EXIT_ERROR = 1;
-const EXIT_BAD_FLAGS = 2;
-
-interface Command {
-  readonly name: string;
-  readonly usage: string;
-  readonly argv: readonly string[];
-  readonly io: ProgramIo;
-}
-
-/** Resolves to the exit code. */
-export async function runCommand({ name, usage, argv, io }: Command, run: () => Promise<number>): Promise<number> {
-  if (argv.some((word) => /^--?h(?:elp)?$/.test(word))) {
-    io.out(usage);
-    return 0;
-  }
-  try {
-    return await run();
-  } catch (error) {
-    const isBadLine = error instanceof ConfigError;
-    io.err(`Error: ${messageOf(error)}${isBadLine ? `. See 'watchraft ${name} --help'.` : ''}\n`);
-    return isBadLine ? EXIT_BAD_FLAGS : EXIT_ERROR;
-  }
-}
+import type { ProgramIo } from '../command.ts';
 
 /** `identity` is the path of an age key file. */
 export async function archiveAt(location: string, identity: string | undefined, io: ProgramIo): Promise<Archive> {
@@ -81,6 +56,3 @@ export async function withProgress<T>(io: ProgramIo, work: (progress: Progress) 
     if (shown !== '') io.err(CLEAR_LINE);
   }
 }
-
-/** '1 key', '2 keys'. */
-export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
