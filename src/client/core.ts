@@ -4,7 +4,7 @@
  */
 
 import { type Keyspace, WHOLE_STORE } from './kv/keyspace.ts';
-import { KeepAlives } from './lease/keep-alives.ts';
+import { KeepAlives } from './lease/keep-alive.ts';
 import type { Transport } from './transport/transport.ts';
 import { WatchStream } from './watch/watch-stream.ts';
 

@@ -97,3 +97,6 @@ export class CompactedError extends Error {
 export class WatchCanceledError extends Error {
   override readonly name = 'WatchCanceledError';
 }
+
+/** @internal */
+export const asError = (thrown: unknown): Error => (thrown instanceof Error ? thrown : new Error(String(thrown)));

@@ -7,8 +7,7 @@
 import { expect, test } from 'vitest';
 import { type Bytes, type Clock, Status, type Timer } from '../../src/base/index.ts';
 import { ClientError } from '../../src/client/error.ts';
-import { KeepAliveStream } from '../../src/client/lease/keep-alive.ts';
-import { KeepAlives } from '../../src/client/lease/keep-alives.ts';
+import { KeepAliveStream, KeepAlives } from '../../src/client/lease/keep-alive.ts';
 import type { RawStream, StreamListeners } from '../../src/client/transport/connection.ts';
 import { decodeLeaseKeepAlive, encodeLeaseResponse } from '../../src/codec/index.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';

@@ -11,7 +11,7 @@ import { REAL_CLOCK } from '../../clock/index.ts';
 import type { ClientCalls, WriteOptions } from '../calls.ts';
 import { ClientError } from '../error.ts';
 import { checkNames, type Names } from '../options.ts';
-import { backoffMs } from '../transport/backoff.ts';
+import { backoffMs } from '../transport/deadline.ts';
 import type { Transport } from '../transport/transport.ts';
 import { type BytesInput, bytesOfInput } from './key-input.ts';
 import { del, type PutOptions, put } from './kv.ts';

@@ -17,13 +17,13 @@
  */
 
 import { type Bytes, type Clock, Status, type Timer } from '../../base/index.ts';
-import { backgroundTimer } from '../../clock/index.ts';
+import { backgroundTimer, REAL_CLOCK } from '../../clock/index.ts';
 import { isStaleTokenMessage } from '../../failover/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { ClientError, closedError } from '../error.ts';
 import { bigintOf, numberOf } from '../integer.ts';
-import { backoffMs } from '../transport/backoff.ts';
 import type { RawStream, StreamStatus } from '../transport/connection.ts';
+import { backoffMs } from '../transport/deadline.ts';
 import type { Transport } from '../transport/transport.ts';
 import { LeaseLostError, leaseField } from './lease.ts';
 
@@ -313,5 +313,49 @@ export class KeepAliveStream {
     this.#timer = undefined;
     this.#raw?.cancel();
     this.#raw = undefined;
+  }
+}
+
+const LEASES_PER_STREAM = 32;
+const STREAMS_MAX = 32;
+
+/**
+ * The leases that a client keeps alive, on several streams. grpc-js sends one message per stream in each
+ * event-loop iteration. In a busy process these are long, so a single stream could not renew thousands of leases in
+ * time.
+ *
+ *     1 2 3 ... 32      one stream
+ *     ... 1024          a stream for each 32
+ *     ... more          32 streams, and more on each
+ */
+export class KeepAlives {
+  readonly #transport: KeepAliveTransport;
+  readonly #clock: Pick<Clock, 'now' | 'after'>;
+  readonly #streams: KeepAliveStream[] = [];
+
+  constructor(transport: KeepAliveTransport, clock: Pick<Clock, 'now' | 'after'> = REAL_CLOCK) {
+    this.#transport = transport;
+    this.#clock = clock;
+  }
+
+  keepAlive(id: bigint): KeepAlive {
+    return this.#streamFor(id).keepAlive(id);
+  }
+
+  close(): void {
+    for (const stream of this.#streams) stream.close();
+  }
+
+  /** Returns the stream that keeps the lease already, else the one with the fewest leases, or a new one. */
+  #streamFor(id: bigint): KeepAliveStream {
+    const streams = this.#streams;
+    const own = streams.find((stream) => stream.keeps(id));
+    if (own !== undefined) return own;
+    const emptiest = streams.toSorted((a, b) => a.size - b.size)[0];
+    if (emptiest !== undefined && (emptiest.size < LEASES_PER_STREAM || streams.length === STREAMS_MAX))
+      return emptiest;
+    const added = new KeepAliveStream(this.#transport, this.#clock);
+    streams.push(added);
+    return added;
   }
 }

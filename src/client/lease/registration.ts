@@ -11,11 +11,10 @@
 
 import { Status } from '../../base/index.ts';
 import type { ClientCalls } from '../calls.ts';
-import { ClientError } from '../error.ts';
+import { asError, ClientError } from '../error.ts';
 import type { BytesInput } from '../kv/key-input.ts';
 import { printAs } from '../printing.ts';
-import { backoffMs } from '../transport/backoff.ts';
-import { sleep } from '../transport/deadline.ts';
+import { backoffMs, sleep } from '../transport/deadline.ts';
 import { Session, type SessionOptions } from './session.ts';
 
 /** A key that is kept in the store until `close`. Made by `client.register()`. */
@@ -99,7 +98,7 @@ export class Registration implements AsyncDisposable {
         return session;
       } catch (error) {
         if (error instanceof ClientError && error.status === Status.canceled) return undefined;
-        this.#failure = error instanceof Error ? error : new Error(String(error));
+        this.#failure = asError(error);
         await sleep(backoffMs(attempt), signal);
       }
     }

@@ -16,8 +16,7 @@ import type { BytesInput } from '../kv/key-input.ts';
 import { get, type OperationResult, put } from '../kv/kv.ts';
 import { LeaseLostError } from '../lease/lease.ts';
 import type { KeyValue } from '../message.ts';
-import { backoffMs } from '../transport/backoff.ts';
-import { sleep } from '../transport/deadline.ts';
+import { backoffMs, sleep } from '../transport/deadline.ts';
 import type { WatchOptions } from '../watch/watch-stream.ts';
 
 export interface QueueEntry {

@@ -12,7 +12,7 @@ import {
 import { type Bytes, EMPTY_BYTES, present, Status, TIMER_MS_MAX } from '../../base/index.ts';
 import { REAL_CLOCK } from '../../clock/index.ts';
 import { HEALTH_METHOD, type ProbeDone, type Route } from '../../failover/index.ts';
-import { ClientError } from '../error.ts';
+import { asError, ClientError } from '../error.ts';
 import { type ClientTls, grpcClientOf } from './endpoint.ts';
 
 /** The end of a stream. */
@@ -96,7 +96,7 @@ export class Connection {
         untrack();
         signal?.removeEventListener('abort', cancel);
         if (error === undefined) resolve(response);
-        else reject(signal?.aborted ? reasonOf(signal) : error);
+        else reject(signal?.aborted ? asError(signal.reason) : error);
       });
       const abort = (reason: string): void => {
         reject(new ClientError(Status.unavailable, `The connection was given up: ${reason}`));
@@ -229,8 +229,4 @@ function metadataOf(values: Readonly<Record<string, string>>): Metadata {
 
 function statusOf(code: number): Status {
   return Object.values(Status).find((status) => status === code) ?? Status.unknown;
-}
-
-export function reasonOf(signal: AbortSignal): Error {
-  return signal.reason instanceof Error ? signal.reason : new Error(String(signal.reason));
 }

@@ -1,10 +1,9 @@
-/** Ends a wait when a time has passed, or when one of several signals is aborted. Call `end` when the wait is over. */
+/** Waiting: deadlines, abortable sleeps, and the backoff between attempts. */
 
 import { Status, type Timer } from '../../base/index.ts';
 import { REAL_CLOCK } from '../../clock/index.ts';
-import { ClientError } from '../error.ts';
+import { asError, ClientError } from '../error.ts';
 import { checkSignal, type Names } from '../options.ts';
-import { reasonOf } from './connection.ts';
 
 /** Limits of a wait. */
 export interface WaitOptions {
@@ -19,6 +18,7 @@ export interface WaitOptions {
 
 export const WAIT: Names<WaitOptions> = { timeoutMs: true, signal: true };
 
+/** Ends a wait when a time has passed, or when one of several signals is aborted. Call `end` when the wait is over. */
 export class Deadline {
   readonly #controller = new AbortController();
   readonly #followed: { readonly signal: AbortSignal; readonly abort: () => void }[] = [];
@@ -51,7 +51,7 @@ export class Deadline {
 
   /** Ends the wait with this signal too. */
   follow(signal: AbortSignal): void {
-    const abort = (): void => this.#controller.abort(reasonOf(signal));
+    const abort = (): void => this.#controller.abort(asError(signal.reason));
     if (signal.aborted) abort();
     signal.addEventListener('abort', abort, { once: true });
     this.#followed.push({ signal, abort });
@@ -67,7 +67,7 @@ export class Deadline {
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (!signal) return work;
   return new Promise((resolve, reject) => {
-    const abort = (): void => reject(reasonOf(signal));
+    const abort = (): void => reject(asError(signal.reason));
     if (signal.aborted) abort();
     signal.addEventListener('abort', abort, { once: true });
     work.finally(() => signal.removeEventListener('abort', abort)).then(resolve, reject);
@@ -85,4 +85,16 @@ export function sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
     const timer = REAL_CLOCK.after(signal?.aborted ? 0 : delayMs, wake);
     signal?.addEventListener('abort', wake);
   });
+}
+
+const BACKOFF_MS_FIRST = 10;
+const BACKOFF_MS_MAX = 500;
+
+/**
+ * Milliseconds to wait after attempt number `attempt`, which counts from 1. The longest wait doubles each time. The
+ * wait is random, so that the clients of a lost member do not all reach the next one at the same moment.
+ */
+export function backoffMs(attempt: number): number {
+  const longest = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_FIRST * 2 ** Math.min(attempt, 16));
+  return longest * (0.5 + Math.random() / 2);
 }

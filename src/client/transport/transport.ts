@@ -18,11 +18,10 @@ import {
   type Retry,
   type Route,
 } from '../../failover/index.ts';
-import { ClientError, closedError } from '../error.ts';
+import { asError, ClientError, closedError } from '../error.ts';
 import { numberOfInput } from '../kv/key-input.ts';
 import { checkNames, checkSignal, type Names } from '../options.ts';
 import { Authenticator, type Credentials } from './authenticator.ts';
-import { backoffMs } from './backoff.ts';
 import {
   Connection,
   type RawStream,
@@ -30,7 +29,7 @@ import {
   type StreamStatus,
   type UnaryOptions,
 } from './connection.ts';
-import { Deadline, sleep, unlessAborted } from './deadline.ts';
+import { backoffMs, Deadline, sleep, unlessAborted } from './deadline.ts';
 import { type ClientTls, endpointsOf } from './endpoint.ts';
 
 /** Options of all calls. */
@@ -255,6 +254,6 @@ async function setToken(authenticator: Authenticator, set: (token: string) => vo
     if (token !== NO_TOKEN) set(token);
     return undefined;
   } catch (error) {
-    return error instanceof Error ? error : new Error(String(error));
+    return asError(error);
   }
 }

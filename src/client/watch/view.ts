@@ -19,13 +19,12 @@ import { type Bytes, crc32c, type Key, keyOf } from '../../base/index.ts';
 import { REAL_CLOCK } from '../../clock/index.ts';
 import { isTransient } from '../../failover/index.ts';
 import type { ClientCalls } from '../calls.ts';
-import { ClientError, CompactedError } from '../error.ts';
+import { asError, ClientError, CompactedError } from '../error.ts';
 import { type BytesInput, bytesOfInput, textOf } from '../kv/key-input.ts';
 import { scan } from '../kv/scan.ts';
 import type { KeyValue } from '../message.ts';
 import { printAs } from '../printing.ts';
-import { backoffMs } from '../transport/backoff.ts';
-import { sleep } from '../transport/deadline.ts';
+import { backoffMs, sleep } from '../transport/deadline.ts';
 import { type Change, ChangeFeed } from './change-feed.ts';
 import type { WatchBatch } from './watch.ts';
 import type { WatchStream } from './watch-stream.ts';
@@ -266,7 +265,7 @@ export class View<T = Bytes> implements Iterable<[string, T]>, AsyncDisposable {
         if (this.#stream.isClosed) break;
         // The next read repairs a compaction, and staleSince shows that no server responds.
         const isExpected = error instanceof CompactedError || (error instanceof ClientError && isTransient(error));
-        if (!isExpected) this.#failure = error instanceof Error ? error : new Error(String(error));
+        if (!isExpected) this.#failure = asError(error);
         await sleep(backoffMs(attempt), this.#closing.signal);
       }
     }

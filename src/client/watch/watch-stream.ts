@@ -13,14 +13,14 @@
 import { type Bytes, present, Status } from '../../base/index.ts';
 import { isStaleTokenMessage } from '../../failover/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
-import { ClientError, CompactedError, WatchCanceledError } from '../error.ts';
+import { asError, ClientError, CompactedError, WatchCanceledError } from '../error.ts';
 import { numberOf } from '../integer.ts';
 import { type BytesInput, described, type Extent, integerOfInput } from '../kv/key-input.ts';
 import { isRange, type Keyspace } from '../kv/keyspace.ts';
 import { type WatchEvent, watchEventOf } from '../message.ts';
 import { checkNames, checkSignal, EXTENT, isOn, type Names } from '../options.ts';
-import { backoffMs } from '../transport/backoff.ts';
-import { type RawStream, reasonOf, type StreamStatus } from '../transport/connection.ts';
+import { type RawStream, type StreamStatus } from '../transport/connection.ts';
+import { backoffMs } from '../transport/deadline.ts';
 import type { Transport } from '../transport/transport.ts';
 import { HistoryCheck } from './history.ts';
 import { FILTERS, Watch, type WatchFilter, type WatchHost } from './watch.ts';
@@ -205,7 +205,7 @@ export class WatchStream implements WatchHost {
     if (!signal) return;
     const abort = (): void => {
       this.cancel(watch);
-      watch.finish(reasonOf(signal));
+      watch.finish(asError(signal.reason));
     };
     if (signal.aborted) {
       abort();
@@ -274,7 +274,7 @@ export class WatchStream implements WatchHost {
     } catch (error) {
       if (this.isClosed) return;
       if (error instanceof ClientError) return this.#reconnectLater();
-      this.#finish(this.#resumable(), error instanceof Error ? error : new Error(String(error)));
+      this.#finish(this.#resumable(), asError(error));
     }
     this.#isReconnecting = false;
     if (this.#watches.size > 0) this.#connect();
