@@ -15,10 +15,9 @@
  * not be passed to the logger.
  */
 
-import { writeSync } from 'node:fs';
+import { readFileSync, writeSync } from 'node:fs';
 import { type DestinationStream, destination, type Logger as Pino, pino } from 'pino';
 import { LOG_LEVELS, type LogFields, type Logger, type LogLevel, messageOf } from '../base/index.ts';
-import { sourceOf } from './callers.ts';
 import { LogFile, type LogRotation } from './log-file.ts';
 
 export interface LoggerOptions {
@@ -223,4 +222,25 @@ function openOutput(name: string, rotation: LogRotation | undefined, wall: () =>
     },
     close: descriptor === undefined ? () => stream.destroy() : () => stream.flushSync(),
   };
+}
+
+/**
+ * Maps a line of the bundled server to its source line, with a table that the build writes (vite.config.ts). When the
+ * server runs from its sources, a line maps to itself.
+ */
+let sources: Readonly<Record<string, string>> | undefined;
+
+/** `caller` is 'folder/file.js:line'. */
+function sourceOf(caller: string): string {
+  sources ??= readSources();
+  return sources[caller] ?? caller;
+}
+
+function readSources(): Readonly<Record<string, string>> {
+  try {
+    return JSON.parse(readFileSync(new URL('../callers.json', import.meta.url), 'utf8')) as Record<string, string>;
+  } catch {
+    // The sources have no table. A log call must not throw, so any other error also leaves the lines unmapped.
+    return {};
+  }
 }

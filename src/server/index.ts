@@ -5,5 +5,4 @@ export { describedCluster } from './bootstrap/new-cluster.ts';
 export { type Host, runServer, startServer } from './member-server.ts';
 export { startReplica } from './replica-server.ts';
 export { ShutdownReason } from './shutdown-reason.ts';
-export { startFields } from './start-fields.ts';
-export { welcome } from './welcome.ts';
+export { startFields, welcome } from './start-output.ts';

@@ -8,8 +8,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Clock, type Failpoints, type Logger, SeededPrng } from '../base/index.ts';
 import { RealClock } from '../clock/index.ts';
-import type { Environment } from '../config/index.ts';
-import { quotaBytesOf, type ServerConfig } from '../config/index.ts';
+import { type Environment, quotaBytesOf, type ServerConfig } from '../config/index.ts';
 import {
   type BootedNode,
   type BootOptions,
@@ -40,8 +39,8 @@ import { memoryLimitsOf } from './memory-limits.ts';
 import { type MemberMetrics, memberMetrics, metricsOf } from './metrics/member-metrics.ts';
 import { type Monitoring, serveMonitoring } from './metrics/monitoring.ts';
 import { auditMetrics, openAuditFile } from './ports/client-activity.ts';
-import { jwtTokens } from './ports/client-auth.ts';
 import { type ClientServicesOptions, serveClients } from './ports/client-services.ts';
+import { jwtTokens } from './ports/jwt-keys.ts';
 import { memberTls } from './ports/member-tls.ts';
 import { listenForPeers, openPeerPort } from './ports/peer-port.ts';
 import { ShutdownReason } from './shutdown-reason.ts';

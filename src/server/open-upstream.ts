@@ -11,7 +11,7 @@ export interface OpenUpstreamOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly logThrottle: LogThrottle;
-  /** Called for a problem that does not pass. */
+  /** Called for a permanent problem. */
   readonly fatal: (error: Error) => void;
 }
 
@@ -22,7 +22,7 @@ const RESPONSE_BYTES_MAX: number = 1024 * 1024 * 1024;
 export function openUpstream(options: OpenUpstreamOptions): Upstream {
   const { config, clock, logger, logThrottle, fatal } = options;
   const { endpoints, credentials } = config;
-  /** Problems of endpoints that do not pass. */
+  /** The permanent problem of each endpoint that has one. */
   const hopeless = new Map<string, Problem>();
   const upstream: Upstream = new Upstream({
     endpoints,

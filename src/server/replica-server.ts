@@ -22,8 +22,7 @@ import { serveMonitoring } from './metrics/monitoring.ts';
 import { metricsSource, replicaMetrics } from './metrics/replica-metrics.ts';
 import { openUpstream } from './open-upstream.ts';
 import { auditMetrics, clientActivity, openAuditFile } from './ports/client-activity.ts';
-import { openClientPort } from './ports/client-port.ts';
-import { siteOf } from './ports/console-site.ts';
+import { openClientPort, siteOf } from './ports/client-port.ts';
 import { type MemberTls, memberTls } from './ports/member-tls.ts';
 import { ShutdownReason } from './shutdown-reason.ts';
 

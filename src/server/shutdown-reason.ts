@@ -1,4 +1,4 @@
-/** The reason for a server's end. */
+/** Signals the start of a shutdown, and carries its cause. */
 
 import type { Logger } from '../base/index.ts';
 
@@ -12,7 +12,7 @@ export class ShutdownReason {
 
   readonly #signals: readonly NodeJS.Signals[];
 
-  /** Without `signals` the process stays as it is: it belongs to the program that the server is in. */
+  /** An embedded server passes no `signals`, because they belong to the program around it. */
   constructor(logger: Logger, signals: readonly NodeJS.Signals[] = SIGNALS) {
     this.#signals = signals;
     this.begun = new Promise((resolve) => {

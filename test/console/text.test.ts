@@ -17,9 +17,8 @@ import {
   shown,
   typed,
 } from '../../src/console/text/bytes.ts';
-import { draftOf } from '../../src/console/text/draft.ts';
+import { draftOf, isEditable, withEndsOf } from '../../src/console/text/draft.ts';
 import { laidOut } from '../../src/console/text/json.ts';
-import { isEditable, withEndsOf } from '../../src/console/text/line-ends.ts';
 import { duration, size } from '../../src/console/text/numbers.ts';
 import { unknownMessage } from '../../src/console/text/protobuf.ts';
 import { argument, etcdctl } from '../../src/console/text/shell.ts';

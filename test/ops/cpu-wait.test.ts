@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
-import { cpuWait } from '../../src/ops/cpu-wait.ts';
+import { cpuWait } from '../../src/ops/metrics/loop-delay.ts';
 
 test('a thread that waits for a core is measured', async () => {
   const waitedMs = cpuWait();

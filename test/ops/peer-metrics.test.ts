@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MetricRegistry } from '../../src/ops/metric-registry.ts';
-import { registerPeerMetrics } from '../../src/ops/peer-metrics.ts';
+import { MetricRegistry } from '../../src/ops/metrics/metric-registry.ts';
+import { registerPeerMetrics } from '../../src/ops/metrics/peer-metrics.ts';
 
 test('each peer has its numbers, and a broken link is counted once', async () => {
   const registry = new MetricRegistry();

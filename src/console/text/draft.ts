@@ -9,7 +9,6 @@
 
 import { type Key, typed } from './bytes.ts';
 import { inLine, laidOut } from './json.ts';
-import { withEndsOf } from './line-ends.ts';
 
 export interface Draft {
   readonly text: string;
@@ -33,4 +32,19 @@ export function draftOf(value: string): Draft {
     isJson: text !== undefined,
     stored: (changed) => typed(withEndsOf(value, restored(changed))),
   };
+}
+
+/** Whether a field can keep it: its lines all end alike, with '\n' or '\r\n'. */
+export function isEditable(text: string): boolean {
+  const ends = new Set(text.match(/\r\n|\r|\n/g));
+  return ends.size <= 1 && !ends.has('\r');
+}
+
+/**
+ * A text field has one kind of line end. A text that came with the other gets it back.
+ *
+ *     'a\r\nb'  -> in the field 'a\nb', changed to 'a\nc' -> 'a\r\nc'
+ */
+export function withEndsOf(original: string, changed: string): string {
+  return original.includes('\r\n') ? changed.replace(/\r?\n/g, '\r\n') : changed;
 }

@@ -7,8 +7,8 @@ import { Empty } from '../parts/notice.tsx';
 import { go, route } from '../route.ts';
 import { typed } from '../text/bytes.ts';
 import { FirstKey } from './first-key.tsx';
+import { NewKey } from './keys/dialogs.tsx';
 import { KeyPane } from './keys/key-pane.tsx';
-import { NewKey } from './keys/new-key.tsx';
 import { Tree } from './keys/tree.tsx';
 
 export function KeysView() {

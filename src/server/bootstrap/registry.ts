@@ -10,8 +10,13 @@
 
 import type { Clock, Logger } from '../../base/index.ts';
 import { type Client, ClientError, type ClientTls, connect, textOf } from '../../client/index.ts';
-import type { ClusterDiscovery, DiscoveryTls } from '../../config/index.ts';
-import { type InitialMember, memberIdOf, parseInitialCluster } from '../../config/index.ts';
+import {
+  type ClusterDiscovery,
+  type DiscoveryTls,
+  type InitialMember,
+  memberIdOf,
+  parseInitialCluster,
+} from '../../config/index.ts';
 import { pause } from '../../scheduler/index.ts';
 import { readCredential } from '../../tls/index.ts';
 import type { OwnMember } from './srv-records.ts';

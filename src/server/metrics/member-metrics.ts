@@ -7,6 +7,7 @@ import {
   type ApplyOperation,
   createMetrics,
   type Metrics,
+  type MetricsOptions,
   RateLimitedLog,
   type RequestType,
   type StreamApi,
@@ -17,7 +18,7 @@ import type { CallObserver } from '../../wire/index.ts';
 import { NOTHING_YET, storeGauges } from './store-gauges.ts';
 
 /** The sources that are read at each scrape. */
-export type MetricsSource = Pick<Parameters<typeof createMetrics>[0], 'live' | 'alarms' | 'disks' | 'repairs'> & {
+export type MetricsSource = Pick<MetricsOptions, 'live' | 'alarms' | 'disks' | 'repairs'> & {
   /** The id in the log. That of the flags is wrong for a member that was replaced or added. */
   readonly memberId?: bigint;
 };
@@ -90,8 +91,8 @@ export interface MemberMetricsOptions {
   readonly extensive: boolean;
   /** Unary requests that take longer are logged. */
   readonly warningMs: number;
-  readonly more?: Parameters<typeof createMetrics>[0]['more'];
-  readonly fileEnds?: Parameters<typeof createMetrics>[0]['fileEnds'];
+  readonly more?: MetricsOptions['more'];
+  readonly fileEnds?: MetricsOptions['fileEnds'];
 }
 
 export function memberMetrics(options: MemberMetricsOptions): MemberMetrics {

@@ -1,9 +1,18 @@
 /** The port for clients, at all its addresses, with the limits from the flags. */
 
+import { join } from 'node:path';
 import type { Clock, Logger } from '../../base/index.ts';
 import type { MemberUrl, ServerConfig } from '../../config/index.ts';
 import { descriptorLimit } from '../../ops/index.ts';
-import { gatewayExchanges, gatewayMissing, receiveBytesMax } from '../../rpc/index.ts';
+import {
+  type Callers,
+  consoleCalls,
+  consoleSite,
+  gatewayExchanges,
+  gatewayMissing,
+  type JsonHandler,
+  receiveBytesMax,
+} from '../../rpc/index.ts';
 import type { TlsPolicy } from '../../tls/index.ts';
 import {
   ClientPort,
@@ -99,5 +108,27 @@ function limitsOf({ requestBytesMax, streamsMax, keepalive }: ServerConfig): Grp
     keepaliveIntervalMs: keepalive.intervalMs,
     keepaliveTimeoutMs: keepalive.timeoutMs,
     clientPingMinMs: keepalive.clientMinMs,
+  };
+}
+
+/** Where `npm run build` puts the console: beside the folder of the bundle. */
+const CONSOLE_DIRECTORY = join(import.meta.dirname, '../console');
+
+export interface SiteOptions {
+  readonly config: ServerConfig;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly callers: Pick<Callers, 'identify'>;
+  readonly jsonHandlers: ReadonlyMap<string, JsonHandler>;
+}
+
+/** The console of a member or a replica. Undefined with --console=false. */
+export function siteOf({ config, clock, logger, callers, jsonHandlers }: SiteOptions): OpenPortOptions['site'] {
+  if (config.console === 'off') return undefined;
+  const isReadOnly = config.console === 'read-only';
+  const onError = (path: string, error: unknown): void => logger.error('the console failed', { path, error });
+  return (gateway) => {
+    const calls = consoleCalls({ callers, clock, jsonHandlers, isReadOnly, gateway, onError });
+    return consoleSite({ directory: CONSOLE_DIRECTORY, calls, hosts: config.hostNames, onError });
   };
 }

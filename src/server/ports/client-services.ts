@@ -6,19 +6,19 @@ import type { ServerConfig } from '../../config/index.ts';
 import type { MemberReports, Node } from '../../node/index.ts';
 import type { AuditFile } from '../../ops/index.ts';
 import {
+  Callers,
   callsAsMethods,
   type JwtTokens,
   memberConsoleCalls,
   memberWatchAccess,
+  Passwords,
   ServingState,
   services,
   watchMethod,
 } from '../../rpc/index.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { clientActivity } from './client-activity.ts';
-import { clientAuth } from './client-auth.ts';
-import { openClientPort } from './client-port.ts';
-import { siteOf } from './console-site.ts';
+import { openClientPort, siteOf } from './client-port.ts';
 import type { MemberTls } from './member-tls.ts';
 
 export interface ClientServicesOptions {
@@ -42,9 +42,10 @@ export interface ClientServices {
 
 /** Rejects if it cannot listen at one of the addresses; then none is open. */
 export async function serveClients(options: ClientServicesOptions): Promise<ClientServices> {
-  const { config, clock, logger, node, metrics, failpoints } = options;
+  const { config, clock, logger, node, metrics, failpoints, jwt } = options;
   const serving = new ServingState(true);
-  const auth = clientAuth(config, node, clock, options.jwt);
+  const callers = new Callers({ member: node, clock, jwt, usesCertificates: config.usesCertificates });
+  const passwords = new Passwords(config.auth.bcryptCost);
   const watch = watchMethod({
     watchable: node.watchable,
     clock,
@@ -53,7 +54,7 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     progressIntervalMs: config.watchProgressMs,
     prng: { next: () => randomInt(2 ** 32) },
     observe: metrics.watchResponsesSent,
-    access: memberWatchAccess(node, auth.callers),
+    access: memberWatchAccess(node, callers),
     failpoints,
   });
   const api = services({
@@ -63,14 +64,16 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     requestBytesMax: config.requestBytesMax,
     txnOpsMax: config.txnOperationsMax,
     serving,
-    ...auth,
+    callers,
+    passwords,
+    jwt,
     watch,
     called: metrics.metrics.clientRequest,
     promoted: metrics.metrics.promoted,
     failpoints,
     watchable: node.watchable,
   });
-  const { accounting, audit, around } = clientActivity({ ...options, userOf: auth.callers.nameOf });
+  const { accounting, audit, around } = clientActivity({ ...options, userOf: callers.nameOf });
   node.onLeaseEnded = audit && ((lease) => audit.leaseEnded(lease));
   const own = memberConsoleCalls({
     accounting,
@@ -79,13 +82,13 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
     member: node,
     reports: options.reports,
     watchable: node.watchable,
-    callers: auth.callers,
+    callers,
     methods: api,
     isReadOnly: config.console === 'read-only',
   });
   const jsonHandlers = audit?.consoleCalls(own) ?? own;
   const calls = {
-    methods: new Map([...around(api), ...callsAsMethods(auth.callers, jsonHandlers, config.console !== 'off')]),
+    methods: new Map([...around(api), ...callsAsMethods(callers, jsonHandlers, config.console !== 'off')]),
     observer: metrics.callObserver,
     onError: (method: string, error: unknown) => {
       logger.error('answering a call failed', { method, error });
@@ -93,15 +96,15 @@ export async function serveClients(options: ClientServicesOptions): Promise<Clie
       if (error instanceof InvariantError) node.failed(error);
     },
   };
-  const site = siteOf({ config, clock, logger, callers: auth.callers, jsonHandlers });
+  const site = siteOf({ config, clock, logger, callers, jsonHandlers });
   const port = await openClientPort({ ...options, calls, site }).catch(async (error: unknown) => {
-    await auth.passwords.close();
+    await passwords.close();
     throw error;
   });
   return {
     close: async (graceMs) => {
       serving.set(false);
-      await auth.passwords.close();
+      await passwords.close();
       await port.close(graceMs);
     },
   };

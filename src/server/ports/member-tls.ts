@@ -4,8 +4,7 @@
 
 import { join } from 'node:path';
 import type { Clock, Logger } from '../../base/index.ts';
-import type { PortTlsConfig, ServerConfig } from '../../config/index.ts';
-import { isSecure, type MemberUrl } from '../../config/index.ts';
+import { isSecure, type MemberUrl, type PortTlsConfig, type ServerConfig } from '../../config/index.ts';
 import { channelOpener, LogThrottle, type OpenChannel } from '../../peer/index.ts';
 import {
   addressProblem,

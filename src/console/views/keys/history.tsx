@@ -8,7 +8,7 @@ import { Difference } from '../../parts/difference.tsx';
 import { Failure } from '../../parts/notice.tsx';
 import { Value } from '../../parts/value.tsx';
 import { count, size } from '../../text/numbers.ts';
-import { Restore } from './restore.tsx';
+import { Restore } from './dialogs.tsx';
 
 /** Revisions that are loaded at a time. */
 const PAGE = 10;

@@ -2,8 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import { call } from '../../api/call.ts';
-import type { KeyVersion } from '../../api/keys.ts';
-import { read } from '../../api/keys.ts';
+import { type KeyVersion, read } from '../../api/keys.ts';
 import { usePoll } from '../../api/poll.ts';
 import type { Watchers } from '../../api/types.ts';
 import { Copy, commandFor } from '../../parts/copy.tsx';
@@ -13,9 +12,9 @@ import { Tabs } from '../../parts/tabs.tsx';
 import { Value } from '../../parts/value.tsx';
 import { linkTo } from '../../text/address.ts';
 import { asPlainText, type Key, shown } from '../../text/bytes.ts';
-import { isEditable } from '../../text/line-ends.ts';
+import { isEditable } from '../../text/draft.ts';
 import { count } from '../../text/numbers.ts';
-import { DeleteKey } from './delete-key.tsx';
+import { DeleteKey } from './dialogs.tsx';
 import { Editor } from './editor.tsx';
 import { History } from './history.tsx';
 import { type Edit, editOf } from './unsaved.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseUrls } from '../../src/config/flags/url.ts';
-import { welcome } from '../../src/server/welcome.ts';
+import { welcome } from '../../src/server/start-output.ts';
 
 const lines = (urls: string, console: 'full' | 'off' = 'full', httpUrls = ''): readonly string[] =>
   welcome({

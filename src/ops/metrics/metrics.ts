@@ -9,11 +9,10 @@
  * Labels have few possible values: never a key, a lease or an address, because each value makes a series that stays.
  */
 
-import type { AuthKind } from '../auth/index.ts';
-import { type Clock, present } from '../base/index.ts';
-import { cpuWait } from './cpu-wait.ts';
+import type { AuthKind } from '../../auth/index.ts';
+import { type Clock, present } from '../../base/index.ts';
 import { type MethodKind, type MethodMetrics, registerGrpcMetrics } from './grpc-metrics.ts';
-import { type LoopReadings, watchLoopDelay } from './loop-delay.ts';
+import { cpuWait, type LoopReadings, watchLoopDelay } from './loop-delay.ts';
 import {
   COUNTS,
   type Counts,

@@ -5,7 +5,7 @@
  * The numbers of a method are plain fields of its MethodMetrics, which the server keeps.
  */
 
-import { Status } from '../base/index.ts';
+import { Status } from '../../base/index.ts';
 import type { CounterSeries, MetricRegistry, Observe } from './metric-registry.ts';
 
 /** The values of the label grpc_code, in the order of the codes. */

@@ -3,6 +3,7 @@
  * has left the cluster keeps its last numbers.
  */
 
+import { exponential } from './histogram.ts';
 import type { MetricRegistry, Observe, Sample } from './metric-registry.ts';
 
 /** The numbers of the peers, by their ids in hexadecimal. */
@@ -41,9 +42,6 @@ type SnapshotMetrics = Pick<
   PeerMetrics,
   'snapshotSendStarted' | 'snapshotSendEnded' | 'snapshotReceiveStarted' | 'snapshotReceiveEnded'
 >;
-
-const exponential = (start: number, factor: number, count: number): number[] =>
-  Array.from({ length: count }, (_, exponent) => start * factor ** exponent);
 
 /** Creates the metrics. Their names all begin with etcd_network_. */
 class PeerFamilies {

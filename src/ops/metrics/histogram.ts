@@ -37,3 +37,7 @@ export class Histogram {
     return [...buckets, `${name}_sum${braced} ${this.#sum}`, `${name}_count${braced} ${count}`];
   }
 }
+
+/** `count` bounds from `start` on, each `factor` times the one before. */
+export const exponential = (start: number, factor: number, count: number): number[] =>
+  Array.from({ length: count }, (_, exponent) => start * factor ** exponent);

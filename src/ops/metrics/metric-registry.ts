@@ -10,8 +10,8 @@
  */
 
 import type { Registry } from 'prom-client';
-import { REAL_CLOCK } from '../clock/index.ts';
-import { Slices } from '../scheduler/index.ts';
+import { REAL_CLOCK } from '../../clock/index.ts';
+import { Slices } from '../../scheduler/index.ts';
 import { Histogram } from './histogram.ts';
 
 /** Label values, in the order of the metric's label names, and the value. */

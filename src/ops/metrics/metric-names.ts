@@ -6,6 +6,7 @@
  * A metric is listed if this member has a value for it. A constant zero is given only for what cannot happen here.
  */
 
+import { exponential } from './histogram.ts';
 import type { Family } from './metric-registry.ts';
 
 export interface Reading extends Family {
@@ -18,10 +19,6 @@ interface Distribution extends Family {
 
 const counter = (name: string, help: string): Reading => ({ type: 'counter', name, help });
 const gauge = (name: string, help: string): Reading => ({ type: 'gauge', name, help });
-
-/** `count` bounds from `start` on, each `factor` times the one before. */
-const exponential = (start: number, factor: number, count: number): number[] =>
-  Array.from({ length: count }, (_, exponent) => start * factor ** exponent);
 
 /** Values of other parts, read at each scrape. */
 export interface Live {

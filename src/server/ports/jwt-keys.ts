@@ -1,31 +1,11 @@
-/** How a server identifies its clients, from its flags and the key files that they name. */
+/** Reads and checks the keys that --auth-token names. */
 
 import type { KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type Clock, messageOf } from '../../base/index.ts';
 import type { JwtConfig, ServerConfig } from '../../config/index.ts';
-import type { Node } from '../../node/index.ts';
-import { Callers, JwtTokens, Passwords } from '../../rpc/index.ts';
+import { JwtTokens } from '../../rpc/index.ts';
 import { privateKeyIn, publicKeyIn } from '../../tls/index.ts';
-
-export interface ClientAuth {
-  readonly callers: Callers;
-  readonly passwords: Passwords;
-  readonly jwt: JwtTokens | undefined;
-}
-
-export function clientAuth(
-  { auth: config, usesCertificates }: ServerConfig,
-  node: Node,
-  clock: Clock,
-  jwt: JwtTokens | undefined,
-): ClientAuth {
-  return {
-    callers: new Callers({ member: node, clock, jwt, usesCertificates }),
-    passwords: new Passwords(config.bcryptCost),
-    jwt,
-  };
-}
 
 /**
  * Undefined if the tokens are simple. Rejects with what is wrong with a key: once auth is on, nobody could log in to

@@ -6,7 +6,7 @@
  *     fired    |---------|------------+4 ms late-|------...
  *
  * On an overloaded machine a timer is late as well, because the thread waits for a core. The kernel records these
- * waits (cpu-wait.ts), and they are subtracted:
+ * waits (`cpuWait`), and they are subtracted:
  *
  *     pause = lateness - time that the thread waited for a core since the timer was set
  *
@@ -25,7 +25,8 @@
  * take their rate, so each sample goes into a histogram here.
  */
 
-import type { Clock, Timer } from '../base/index.ts';
+import { openSync, readSync } from 'node:fs';
+import type { Clock, Timer } from '../../base/index.ts';
 
 /** The interval of a loop that works, and the longest one of an idle loop. */
 const SAMPLE_MS = 10;
@@ -68,4 +69,40 @@ export function watchLoopDelay(
   };
   sampleAfter(SAMPLE_MS);
   return () => timer?.cancel();
+}
+
+/**
+ * How long this thread was ready to run and had no core, from Linux's /proc/thread-self/schedstat:
+ *
+ *     9120403112 3008117 1182        nanoseconds on a CPU, nanoseconds waited for one, times it ran
+ */
+const SCHEDSTAT = '/proc/thread-self/schedstat';
+const TEXT_BYTES_MAX = 64;
+const NANOSECONDS_PER_MS = 1e6;
+
+/** The file stays open, so all servers of a thread share one reader. */
+let reader: (() => number) | undefined;
+
+/**
+ * Returns a function that reads the calling thread's wait in milliseconds. Always 0 where the file does not exist.
+ * Takes 4 us.
+ */
+export function cpuWait(): () => number {
+  reader ??= openReader();
+  return reader;
+}
+
+function openReader(): () => number {
+  let file: number;
+  try {
+    file = openSync(SCHEDSTAT, 'r');
+  } catch {
+    // Another system, a kernel without these statistics, or a sandbox that hides them. The pauses then include waits.
+    return () => 0;
+  }
+  const text = Buffer.alloc(TEXT_BYTES_MAX);
+  return () => {
+    const bytes = readSync(file, text, 0, TEXT_BYTES_MAX, 0);
+    return Number(text.toString('latin1', 0, bytes).split(' ')[1]) / NANOSECONDS_PER_MS;
+  };
 }
