@@ -67,7 +67,6 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'node-forge': ['tls'],
   pino: ['ops'],
   preact: ['console'],
-  'prom-client': ['ops'],
   protobufjs: ['gen', 'codec', 'rpc', 'client'],
   uplot: ['console'],
   vite: ['console'],
