@@ -9,7 +9,8 @@ const MAIN = join(import.meta.dirname, '../../src/cli/main.ts');
 
 function run(...argv: string[]): { status: number | null; stdout: string; stderr: string } {
   const { status, stdout, stderr } = spawnSync(process.execPath, ['--import', 'tsx', MAIN, ...argv], {
-    env: {},
+    // Run from the sources, it would write its compile cache into src.
+    env: { NODE_DISABLE_COMPILE_CACHE: '1' },
     encoding: 'utf8',
   });
   return { status, stdout, stderr };
