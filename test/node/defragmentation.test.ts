@@ -4,12 +4,12 @@ import { Defragmentation } from '../../src/node/maintenance/defragmentation.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 import { UNOBSERVED } from '../support/unobserved-node.ts';
 
 test('if a snapshot replaces the store meanwhile, the new one is defragmented', async () => {
   const [old, next] = [new MemoryTable(), new MemoryTable()];
-  const options = { ...UNGATHERED, onFailure: () => undefined };
+  const options = { ...UNBATCHED, onFailure: () => undefined };
   let backend = await RecordBackend.open(old, options);
   vi.spyOn(old, 'compact').mockImplementation(async () => {
     await backend.close();

@@ -14,7 +14,7 @@ import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryNetwork } from '../support/memory-network.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
@@ -26,7 +26,7 @@ test('a proposal of the leader of a term is accepted in that term only', async (
     metadata: { nodeId: 1n, clusterId: 1n },
     wal: { segmentBytes: 65_536, clock },
     tables: new MemoryTables(),
-    backend: { ...UNGATHERED, onFailure: () => undefined },
+    backend: { ...UNBATCHED, onFailure: () => undefined },
   });
   const first = bootstrapped(['1'], Uint8Array.of());
   await wal.append(first.entries.map(storedEntry), storedHardState(first.hardState));

@@ -13,7 +13,7 @@ import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { keysAt } from '../support/restored-state.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 const MEMBER = '/member';
 const REPAIRED = 'repaired the store: deleted compacted records that had come back';
@@ -75,7 +75,7 @@ class Stored {
   }
 
   async #start(warnings: string[]) {
-    const backend = await RecordBackend.open(this.table.open(), { ...UNGATHERED, onFailure: () => undefined });
+    const backend = await RecordBackend.open(this.table.open(), { ...UNBATCHED, onFailure: () => undefined });
     const logger = { ...SILENT_LOGGER, debug: vi.fn(), warn: (message: string) => void warnings.push(message) };
     const clock = new SimulatedClock();
     const saved = new SavedIndex({

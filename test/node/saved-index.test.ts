@@ -13,7 +13,7 @@ import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { keysAt } from '../support/restored-state.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 const MEMBER = '/data/member';
 
@@ -42,7 +42,7 @@ class Stored {
     work: (state: AppliedState, saved: SavedIndex) => unknown = () => undefined,
     isKilled = false,
   ): Promise<[boolean, string[]]> {
-    const backend = await RecordBackend.open(this.table.open(), { ...UNGATHERED, onFailure: () => undefined });
+    const backend = await RecordBackend.open(this.table.open(), { ...UNBATCHED, onFailure: () => undefined });
     const logger = { ...SILENT_LOGGER, warn: (message: string) => void this.warnings.push(message) };
     const directory = { backend, indexFile: new IndexFile(this.disk, MEMBER) };
     const saved = new SavedIndex({ directory, clock: new SimulatedClock(), logger });

@@ -11,12 +11,12 @@ import { leasesOf } from '../support/lease-book.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 /** Always the same history, compacted at this revision. */
 async function compactedAt(path: string, revision: number): Promise<StoreParts> {
   const backend = await RecordBackend.open(await LevelDatabase.open(path), {
-    ...UNGATHERED,
+    ...UNBATCHED,
     onFailure: () => undefined,
   });
   const store = new Store(backend, leasesOf());
@@ -58,7 +58,7 @@ test('it is of the store that it began with, which stays open for it', async () 
 test('an error of the read is the error of the hash, and a missing record fails the store', async () => {
   const table = new MemoryTable();
   const onFailure = vi.fn();
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure });
   const store = new Store(backend, leasesOf());
   const put = { value: bytesOf('v'), lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
   for (const key of ['a', 'b', 'c']) store.apply({ kind: 'put', key, ...put });

@@ -14,7 +14,7 @@ import type { Proposal } from '../../src/node/member.ts';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 type Fields = Record<string, unknown>;
 
@@ -113,7 +113,7 @@ test.each([1, 2, 3, 4])(
     const table = new MemoryTable();
     const open = async (): Promise<AppliedState> =>
       await AppliedState.load(
-        await RecordBackend.open(table.open(), { ...UNGATHERED, onFailure: (error) => expect.fail(String(error)) }),
+        await RecordBackend.open(table.open(), { ...UNBATCHED, onFailure: (error) => expect.fail(String(error)) }),
         clock,
       );
     let index = 0;

@@ -6,7 +6,7 @@ import { CopiedKeys } from '../../src/replica/copy/copied-keys.ts';
 import { ReplicaDirectory } from '../../src/replica/copy/directory.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 test('a copy that is not wanted stays until there is a new one', async () => {
   const tables = new MemoryTables();
@@ -14,7 +14,7 @@ test('a copy that is not wanted stays until there is a new one', async () => {
     disk: new MemoryDisk(),
     tables,
     path: '/data',
-    backend: { ...UNGATHERED, onFailure: (error) => expect.unreachable(error.message) },
+    backend: { ...UNBATCHED, onFailure: (error) => expect.unreachable(error.message) },
     logger: SILENT_LOGGER,
   });
   const origin = { clusterId: 1n, memberId: 2n, keys: new CopiedKeys(['/a/']) };

@@ -10,10 +10,10 @@ import { type DurableBackend, RecordBackend } from '../../src/storage/index.ts';
 import { WatchableStore } from '../../src/watch/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { MemoryTable } from '../support/memory-table.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 export function openBackend(table: MemoryTable = new MemoryTable()): Promise<DurableBackend> {
-  return RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => expect.fail(String(error)) });
+  return RecordBackend.open(table, { ...UNBATCHED, onFailure: (error) => expect.fail(String(error)) });
 }
 
 export async function loadState(clock: Clock, table?: MemoryTable): Promise<CopiedState> {

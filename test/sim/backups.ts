@@ -10,7 +10,7 @@ import { pause } from '../../src/scheduler/index.ts';
 import { BoltReader, EtcdImport } from '../../src/snapshot/index.ts';
 import { errorCode, RecordBackend, writeStore } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 import { ensure } from './violation.ts';
 
 const CHUNK_PAUSE_MS_MAX = 150;
@@ -28,7 +28,7 @@ export async function backUp(node: Node, clock: Clock, prng: Prng): Promise<Hash
   const table = new MemoryTable();
   await writeStore(table, (sink) => imported.writeTo(sink));
   ensure(!imported.notes.join().includes('leases'), () => `a backup of ${node.memberId}: ${imported.notes.join('; ')}`);
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: () => undefined });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure: () => undefined });
   return await new StoreHash(clock, await AppliedState.load(backend, clock), new AbortController().signal).at(0);
 }
 

@@ -19,7 +19,7 @@ import { backendSuite, bytes, scanned, text } from '../suites/backend.suite.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 const onFailure = (error: Error): void => {
   throw error;
@@ -31,7 +31,7 @@ backendSuite('LevelDB', async () => {
   const directory = await makeTemporaryDirectory();
   return {
     open: async (options) =>
-      RecordBackend.open(await LevelDatabase.open(directory), { ...UNGATHERED, onFailure, ...options }),
+      RecordBackend.open(await LevelDatabase.open(directory), { ...UNBATCHED, onFailure, ...options }),
     dispose: () => removeDirectory(directory),
   };
 });
@@ -39,7 +39,7 @@ backendSuite('LevelDB', async () => {
 backendSuite('memory', async () => {
   const table = new MemoryTable();
   return {
-    open: (options) => RecordBackend.open(table, { ...UNGATHERED, onFailure, ...options }),
+    open: (options) => RecordBackend.open(table, { ...UNBATCHED, onFailure, ...options }),
     dispose: async () => undefined,
   };
 });
@@ -50,7 +50,7 @@ test('batches that wait behind a write are written together', async () => {
   const table = new MemoryTable();
   const commits: number[] = [];
   const backend = await RecordBackend.open(table, {
-    ...UNGATHERED,
+    ...UNBATCHED,
     onFailure,
     onCommit: (seconds) => commits.push(seconds),
   });
@@ -69,7 +69,7 @@ test('batches that wait behind a write are written together', async () => {
 
 test('scans and large values evict nothing from the cache', async () => {
   const table = new MemoryTable();
-  const options = { ...UNGATHERED, onFailure, cacheBytes: 256 * 1024 };
+  const options = { ...UNBATCHED, onFailure, cacheBytes: 256 * 1024 };
   const first = await RecordBackend.open(table, options);
   first.putRecord(2, 0, false, bytes('in use'));
   for (let main = 3; main < 20; main++) first.putRecord(main, 0, false, new Uint8Array(64 * 1024));
@@ -91,7 +91,7 @@ test('scans and large values evict nothing from the cache', async () => {
 
 test('an open batch is written only after it is committed', async () => {
   const table = new MemoryTable();
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure });
   const release = table.holdWrites();
   backend.putRecord(2, 0, false, bytes('a'));
   backend.commit({ index: 1, term: 1 });
@@ -107,7 +107,7 @@ test('an open batch is written only after it is committed', async () => {
 
 test('with too much unwritten data pressure() waits until half of it is written', async () => {
   const table = new MemoryTable();
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure });
   const release = table.holdWrites();
   const value = new Uint8Array(1_000_000);
   let main = 2;
@@ -134,7 +134,7 @@ test('with too much unwritten data pressure() waits until half of it is written'
 test('a failed batch ends the backend: the owner is notified once, and later calls fail', async () => {
   const table = new MemoryTable();
   const failures: Error[] = [];
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => failures.push(error) });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure: (error) => failures.push(error) });
   table.failWrites(new Error('no space left'));
   backend.putRecord(2, 0, false, bytes('a'));
   backend.commit({ index: 1, term: 1 });
@@ -167,7 +167,7 @@ test('after a crash the backend has the state after some commit, not older than 
       const random = new SeededPrng(seed);
       let table = new MemoryTable();
       // Failures of an earlier process are ignored.
-      let backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: () => undefined });
+      let backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure: () => undefined });
       /** The content after each commit, by applied index. */
       let states = [['']];
       let records = new Map<string, string>();
@@ -197,7 +197,7 @@ test('after a crash the backend has the state after some commit, not older than 
           durable = (await backend.checkpoint()).index;
         } else {
           table = table.crash(random);
-          backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: () => undefined });
+          backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure: () => undefined });
           const { index } = backend.applied;
           expect(index).toBeGreaterThanOrEqual(durable);
           expect((await scanned(backend)).sort()).toEqual(states[index]);
@@ -214,7 +214,7 @@ test('after a crash the backend has the state after some commit, not older than 
 
 async function filled(): Promise<MemoryTable> {
   const table = new MemoryTable();
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure });
   for (let main = 2; main < 12; main++) backend.putRecord(main, 0, main === 5, bytes(`value ${main}`));
   backend.putState('alarms', bytes('none'));
   backend.commit({ index: 3, term: 1 });
@@ -223,7 +223,7 @@ async function filled(): Promise<MemoryTable> {
 }
 
 async function scanOf(table: MemoryTable): Promise<string[]> {
-  return scanned(await RecordBackend.open(table, { ...UNGATHERED, onFailure: () => undefined }));
+  return scanned(await RecordBackend.open(table, { ...UNBATCHED, onFailure: () => undefined }));
 }
 
 test('any changed bit of a record or of the summary is found at the start', async () => {
@@ -235,7 +235,7 @@ test('any changed bit of a record or of the summary is found at the start', asyn
       value[at] = (value[at] ?? 0) ^ (1 << (at % 8));
       table.tamper(key, value);
       if (key.startsWith(storedKey('state/'))) {
-        const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: () => undefined });
+        const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure: () => undefined });
         expect(() => backend.getState('alarms')).toThrow(BackendCorruptError);
       } else await expect(scanOf(table), `${key} at ${at}`).rejects.toThrow(BackendCorruptError);
     }
@@ -257,7 +257,7 @@ test('a missing, misplaced or reappeared record is found at the start', async ()
   }
 
   const table = new MemoryTable();
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure });
   backend.putRecord(2, 0, false, bytes('a'));
   backend.putRecord(3, 0, false, bytes('b'));
   backend.commit({ index: 1, term: 1 });
@@ -284,7 +284,7 @@ test("another spelling of a record's key is found", async () => {
 test('a corrupt record that is read later ends the backend', async () => {
   const table = await filled();
   const failures: Error[] = [];
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: (error) => failures.push(error) });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure: (error) => failures.push(error) });
   const value = present(table.get('r0000000000000300000000'), 'the record');
   value[7] = (value[7] ?? 0) ^ 1;
   table.tamper('r0000000000000300000000', value);
@@ -296,7 +296,7 @@ test('a corrupt record that is read later ends the backend', async () => {
 test('any changed bit of a record that carries the summary is found at the start', async () => {
   const appended = async (): Promise<MemoryTable> => {
     const table = new MemoryTable();
-    const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+    const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure });
     for (const main of [2, 3]) {
       backend.putRecord(main, 0, false, bytes('value'));
       backend.putStoreMark({ currentRevision: main, compactRevision: -1, finishedCompactRevision: -1 });
@@ -322,12 +322,12 @@ test('any changed bit of a record that carries the summary is found at the start
 test('a store without a summary, and one of another format, are rejected', async () => {
   const bare = await filled();
   bare.tamper(storedKey(SUMMARY_KEY), undefined);
-  await expect(RecordBackend.open(bare, { ...UNGATHERED, onFailure })).rejects.toThrow(BackendCorruptError);
+  await expect(RecordBackend.open(bare, { ...UNBATCHED, onFailure })).rejects.toThrow(BackendCorruptError);
 
   const other = await filled();
   const numbers = new Uint8Array(new Float64Array([2, 0, 0]).buffer);
   other.tamper(storedKey(SUMMARY_KEY), encodeChecked('summary', numbers));
-  await expect(RecordBackend.open(other, { ...UNGATHERED, onFailure })).rejects.toThrow(DataDirectoryError);
+  await expect(RecordBackend.open(other, { ...UNBATCHED, onFailure })).rejects.toThrow(DataDirectoryError);
 });
 
 test('commits are collected until they are due, large enough, or waited for', async () => {
@@ -426,7 +426,7 @@ test('what was committed while the disk was full is written amid an entry that i
 
 test.each(['committed', 'abandoned'])('the records of a long entry are written as they come (%s)', async (end) => {
   const table = new MemoryTable();
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure });
   const markAt = (currentRevision: number) => ({ currentRevision, compactRevision: -1, finishedCompactRevision: -1 });
   backend.putRecord(2, 0, false, bytes('before'));
   backend.putStoreMark(markAt(2));
@@ -442,7 +442,7 @@ test.each(['committed', 'abandoned'])('the records of a long entry are written a
     backend.commit({ index: 2, term: 1 });
   }
   await backend.close();
-  const reopened = await RecordBackend.open(table.open(), { ...UNGATHERED, onFailure });
+  const reopened = await RecordBackend.open(table.open(), { ...UNBATCHED, onFailure });
   const records = table.keys().length - 1;
   expect([reopened.applied.index, reopened.totals.count, records]).toEqual(
     end === 'committed' ? [2, 101, 101] : [1, 1, 1],
@@ -452,7 +452,7 @@ test.each(['committed', 'abandoned'])('the records of a long entry are written a
 
 test('many unwritten deletes hold a compaction back, and puts do not', async () => {
   const table = new MemoryTable();
-  const backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure });
+  const backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure });
   const release = table.holdWrites();
   for (let sub = 0; sub < 40_000; sub++) backend.putRecord(2, sub, true, bytes('k'));
   expect(backend.isBacklogged).toBe(false);

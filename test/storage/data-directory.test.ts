@@ -17,7 +17,7 @@ import { MemoryTables } from '../support/memory-tables.ts';
 import { SmallFileSystem } from '../support/small-file-system.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { hasMounts } from '../support/tools.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 import { entries, entry, indexesOf, METADATA } from '../support/wal-entry.ts';
 
 const MiB = 1024 * 1024;
@@ -34,7 +34,7 @@ function open(path: string, walPath?: string): Promise<DataDirectory> {
     metadata: METADATA,
     wal: WAL,
     tables: new LevelDatabases(),
-    backend: { ...UNGATHERED, onFailure },
+    backend: { ...UNBATCHED, onFailure },
   });
 }
 
@@ -63,7 +63,7 @@ test('a restore that was killed leaves no directory in which a member would begi
     metadata: METADATA,
     wal: WAL,
     tables: new MemoryTables(),
-    backend: { ...UNGATHERED, onFailure },
+    backend: { ...UNBATCHED, onFailure },
   };
   await openDataDirectory({ ...options, disk, isForRestore: true });
   await expect(openDataDirectory({ ...options, disk: disk.kill() })).rejects.toThrow(/restore .* not come to its end/);
@@ -231,7 +231,7 @@ test('a kill or a crash during its creation leaves a directory that can be creat
         metadata: METADATA,
         wal: WAL,
         tables,
-        backend: { ...UNGATHERED, onFailure: () => undefined },
+        backend: { ...UNBATCHED, onFailure: () => undefined },
       });
     const crash = (): void => {
       disk = disk.crash(random);

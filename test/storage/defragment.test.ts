@@ -5,7 +5,7 @@ import { SeededPrng } from '../../src/base/index.ts';
 import { MERGE_BYTES_MIN } from '../../src/storage/backend/deleted-space.ts';
 import { LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
 import { makeTemporaryDirectory, removeDirectory, withTemporaryDirectory } from '../support/temporary-directory.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 const VALUE_BYTES = 64 * 1024;
 const COUNT = 1200;
@@ -25,7 +25,7 @@ test('LevelDB: defragmenting frees the deleted data while the store is read and 
     throw error;
   };
   try {
-    const backend = await RecordBackend.open(await LevelDatabase.open(directory), { ...UNGATHERED, onFailure });
+    const backend = await RecordBackend.open(await LevelDatabase.open(directory), { ...UNBATCHED, onFailure });
     const prng = new SeededPrng(1);
     const put = async (main: number): Promise<void> => {
       backend.putRecord(main, 0, false, noise(prng));
@@ -61,7 +61,7 @@ test('LevelDB: small stores can be defragmented, too, and repeatedly', async () 
     throw error;
   };
   try {
-    const backend = await RecordBackend.open(await LevelDatabase.open(directory), { ...UNGATHERED, onFailure });
+    const backend = await RecordBackend.open(await LevelDatabase.open(directory), { ...UNBATCHED, onFailure });
     const prng = new SeededPrng(1);
     let last = 1;
     for (let round = 0; round < 3; round++) {
@@ -88,7 +88,7 @@ test('LevelDB: small stores can be defragmented, too, and repeatedly', async () 
 test('LevelDB: a compaction that deletes much frees its space without a defragmentation', async () => {
   await withTemporaryDirectory(async (directory) => {
     const onFailure = (error: Error): void => expect.fail(String(error));
-    const backend = await RecordBackend.open(await LevelDatabase.open(directory), { ...UNGATHERED, onFailure });
+    const backend = await RecordBackend.open(await LevelDatabase.open(directory), { ...UNBATCHED, onFailure });
     const last = 10 + MERGE_BYTES_MIN / VALUE_BYTES;
     const commit = (currentRevision: number, compacted: number): void => {
       backend.putStoreMark({ currentRevision, compactRevision: compacted, finishedCompactRevision: compacted });

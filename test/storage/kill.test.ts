@@ -9,7 +9,7 @@ import { below, SeededPrng } from '../../src/base/index.ts';
 import { LevelDatabases, NodeDisk, openDataDirectory } from '../../src/storage/index.ts';
 import { scanned } from '../suites/backend.suite.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 import { entry, METADATA } from '../support/wal-entry.ts';
 
 const CHILD = fileURLToPath(new URL('../support/storage-child.ts', import.meta.url));
@@ -42,7 +42,7 @@ test('nothing acknowledged is lost when the process is killed, however often', a
         metadata: METADATA,
         wal: { segmentBytes: 64 * 1024 },
         tables: new LevelDatabases(),
-        backend: { ...UNGATHERED, onFailure: () => undefined },
+        backend: { ...UNBATCHED, onFailure: () => undefined },
       });
       expect(data.wal.lastIndex).toBeGreaterThanOrEqual(acknowledged);
       for (const [at, each] of data.entries.entries()) {

@@ -10,7 +10,7 @@ import { type LevelLogRest, levelLogRecords } from '../../src/storage/backend/le
 import { BackendCorruptError, DataDirectoryError, LevelDatabase, RecordBackend } from '../../src/storage/index.ts';
 import { bytes, scanned } from '../suites/backend.suite.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 const COMMITS = 1500;
 const CHECKPOINT = 1000;
@@ -38,7 +38,7 @@ afterAll(() => removeDirectory(root));
 
 async function opened(directory: string): Promise<RecordBackend> {
   return await RecordBackend.open(await LevelDatabase.open(directory), {
-    ...UNGATHERED,
+    ...UNBATCHED,
     onFailure: (error) => {
       throw error;
     },
@@ -67,7 +67,7 @@ async function verdict(directory: string, valueBytes = VALUE_BYTES): Promise<'co
   let table: LevelDatabase | undefined;
   try {
     table = await LevelDatabase.open(directory);
-    backend = await RecordBackend.open(table, { ...UNGATHERED, onFailure: () => undefined });
+    backend = await RecordBackend.open(table, { ...UNBATCHED, onFailure: () => undefined });
     const { index } = backend.applied;
     const records = await scanned(backend);
     const expected = Array.from({ length: index }, (_, i) => `${i + 2}.0 ${valueOf(i + 1, valueBytes)}`);

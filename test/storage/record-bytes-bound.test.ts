@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordBackend } from '../../src/storage/index.ts';
 import { MemoryTable } from '../support/memory-table.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 const STEP = fc.oneof(
   { weight: 6, arbitrary: fc.record({ kind: fc.constant('put' as const), bytes: fc.constantFrom(0, 7, 100, 5000) }) },
@@ -18,7 +18,7 @@ type Step = typeof STEP extends fc.Arbitrary<infer S> ? S : never;
 async function run(steps: readonly Step[]): Promise<number> {
   const table = new MemoryTable();
   // Nothing stays in the cache once it is written.
-  const open = () => RecordBackend.open(table.open(), { ...UNGATHERED, cacheBytes: 0, onFailure: () => undefined });
+  const open = () => RecordBackend.open(table.open(), { ...UNBATCHED, cacheBytes: 0, onFailure: () => undefined });
   let backend = await open();
   const records: { readonly main: number; readonly bytes: number }[] = [];
   let [main, compactRevision, loose] = [1, -1, 0];

@@ -32,7 +32,7 @@ import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryTables } from '../support/memory-tables.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 import { entries, hardState, METADATA } from '../support/wal-entry.ts';
 
 const SEED = Number(process.env['SNAPSHOT_SEED'] ?? 20_260_104);
@@ -127,7 +127,7 @@ test('a full disk is reported for the store in use only', async () => {
     metadata: METADATA,
     wal: { segmentBytes: 4096 },
     backend: {
-      ...UNGATHERED,
+      ...UNBATCHED,
       clock,
       onFailure: (error) => expect.unreachable(error.message),
       onSpaceChange: (isFull) => void reported.push(isFull),

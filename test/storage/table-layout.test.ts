@@ -16,11 +16,11 @@ import { LevelDatabase, LevelDatabases, NodeDisk, RecordBackend } from '../../sr
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { MemoryTable } from '../support/memory-table.ts';
 import { withTemporaryDirectory } from '../support/temporary-directory.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 
 type Write = readonly [key: string, value: Bytes | undefined];
 
-const OPTIONS = { ...UNGATHERED, onFailure: (error: Error) => expect.fail(String(error)) };
+const OPTIONS = { ...UNBATCHED, onFailure: (error: Error) => expect.fail(String(error)) };
 
 const summaryAt = (currentRevision: number, index: number): Write => [
   SUMMARY_KEY,

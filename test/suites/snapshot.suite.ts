@@ -19,7 +19,7 @@ import {
   type StateSnapshot,
   type Tables,
 } from '../../src/storage/index.ts';
-import { UNGATHERED } from '../support/ungathered.ts';
+import { UNBATCHED } from '../support/unbatched.ts';
 import { entries, hardState, METADATA } from '../support/wal-entry.ts';
 import { bytes, MARK, scanned, text } from './backend.suite.ts';
 
@@ -57,7 +57,7 @@ export function openSmall(
     path,
     metadata: METADATA,
     wal: { segmentBytes: 4096 },
-    backend: { ...UNGATHERED, onFailure },
+    backend: { ...UNBATCHED, onFailure },
   });
 }
 
@@ -156,7 +156,7 @@ export function snapshotSuite(name: string, make: () => Promise<TablesUnderTest>
     fill(backend, 2, 9, 5);
     await backend.checkpoint();
     backend.deleteRecord(2, 0);
-    const after = vi.spyOn(UNGATHERED.clock, 'after');
+    const after = vi.spyOn(UNBATCHED.clock, 'after');
     const opening = backend.snapshot();
     await vi.waitFor(() => expect(after).toHaveBeenCalled());
     backend.commit({ index: 6, term: 1 });

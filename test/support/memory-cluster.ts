@@ -28,7 +28,7 @@ import { MemoryDisk } from './memory-disk.ts';
 import { MemoryNetwork } from './memory-network.ts';
 import { MemoryTables } from './memory-tables.ts';
 import { SimulatedClock } from './simulated-clock.ts';
-import { UNGATHERED } from './ungathered.ts';
+import { UNBATCHED } from './unbatched.ts';
 import { UNOBSERVED } from './unobserved-node.ts';
 
 export const TICK_MS = 100;
@@ -224,7 +224,7 @@ export class MemoryMember {
   }
 
   /** Opens the member's disk while it does not run. An empty disk is prepared for this cluster. */
-  open(hears: DiskFailure = DEAF, clusterId: bigint = CLUSTER_ID): Promise<DataDirectory> {
+  open(listener: DiskFailure = DEAF, clusterId: bigint = CLUSTER_ID): Promise<DataDirectory> {
     return openDataDirectory({
       disk: this.through(this.disk),
       path: '/data',
@@ -233,10 +233,10 @@ export class MemoryMember {
       wal: {
         segmentBytes: SEGMENT_BYTES,
         clock: this.#cluster.clock,
-        onSpaceChange: (isShort) => hears.spaceChanged('write-ahead log', isShort),
+        onSpaceChange: (isShort) => listener.spaceChanged('write-ahead log', isShort),
       },
       tables: this.tables,
-      backend: { ...UNGATHERED, onFailure: (error) => hears.storeFailed(error) },
+      backend: { ...UNBATCHED, onFailure: (error) => listener.storeFailed(error) },
     });
   }
 
@@ -262,7 +262,7 @@ export class MemoryMember {
       clock,
       logger: SILENT_LOGGER,
       observer: UNOBSERVED,
-      open: (hears) => this.open(hears),
+      open: (listener) => this.open(listener),
       firstProposalId: seed * 1_000_000,
       firstMembers: isFirst ? firstMembers : [],
       peers: isFirst ? [] : firstMembers.map(({ id, peerUrls }) => ({ id: raftId(id), urls: peerUrls })),

@@ -12,7 +12,7 @@ import { LevelDatabases, NodeDisk, openDataDirectory } from '../../src/storage/i
 import { rangeOperation } from './range-operation.ts';
 import { SimulatedClock } from './simulated-clock.ts';
 import { withTemporaryDirectory } from './temporary-directory.ts';
-import { UNGATHERED } from './ungathered.ts';
+import { UNBATCHED } from './unbatched.ts';
 
 /**
  * Unpacks a sample file into a temporary directory and runs `work` with its path, and with a path for what it makes.
@@ -39,7 +39,7 @@ export async function restored<T>(
     path: directory,
     metadata: { nodeId: 0n, clusterId: 0n },
     tables: new LevelDatabases(),
-    backend: { ...UNGATHERED, onFailure: () => undefined },
+    backend: { ...UNBATCHED, onFailure: () => undefined },
   });
   try {
     return await work(await AppliedState.load(opened.backend, new SimulatedClock()));

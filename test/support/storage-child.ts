@@ -5,7 +5,7 @@
 
 import { argv, stdout } from 'node:process';
 import { LevelDatabases, NodeDisk, openDataDirectory } from '../../src/storage/index.ts';
-import { UNGATHERED } from './ungathered.ts';
+import { UNBATCHED } from './unbatched.ts';
 import { entry, METADATA } from './wal-entry.ts';
 
 const [path = '', every = '100'] = argv.slice(2);
@@ -16,7 +16,7 @@ const data = await openDataDirectory({
   wal: { segmentBytes: 64 * 1024 },
   tables: new LevelDatabases(),
   backend: {
-    ...UNGATHERED,
+    ...UNBATCHED,
     onFailure: (error) => {
       throw error;
     },

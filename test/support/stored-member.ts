@@ -20,7 +20,7 @@ import { WatchableStore } from '../../src/watch/index.ts';
 import { FakeMember } from './fake-member.ts';
 import { MemoryTable } from './memory-table.ts';
 import { SimulatedClock } from './simulated-clock.ts';
-import { UNGATHERED } from './ungathered.ts';
+import { UNBATCHED } from './unbatched.ts';
 
 const FIRST_LEASE = 1000n;
 
@@ -42,7 +42,7 @@ export class StoredMember extends FakeMember {
   static async open(): Promise<StoredMember> {
     const clock = new SimulatedClock();
     const backend = await RecordBackend.open(new MemoryTable(), {
-      ...UNGATHERED,
+      ...UNBATCHED,
       onFailure: (error) => {
         throw error;
       },

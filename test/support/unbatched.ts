@@ -3,7 +3,7 @@
 import { RealClock } from '../../src/clock/index.ts';
 import type { BackendOptions } from '../../src/storage/index.ts';
 
-export const UNGATHERED: Pick<BackendOptions, 'clock' | 'batchIntervalMs'> = {
+export const UNBATCHED: Pick<BackendOptions, 'clock' | 'batchIntervalMs'> = {
   clock: new RealClock(),
   batchIntervalMs: 0,
 };
