@@ -260,3 +260,14 @@ export function lengthOf(message: EncodedMessage): number {
   for (const fragment of message) length += fragment.length;
   return length;
 }
+
+/** The byte at an offset of the message; 0 beyond its end, and in a streamed message. */
+export function byteAt(message: EncodedMessage, offset: number): number {
+  if (message instanceof Uint8Array) return offset < message.length ? (message[offset] as number) : 0;
+  let at = offset;
+  for (const fragment of message) {
+    if (at < fragment.length) return fragment[at] as number;
+    at -= fragment.length;
+  }
+  return 0;
+}

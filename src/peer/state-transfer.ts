@@ -14,7 +14,15 @@ import {
   quickCrc32c,
 } from '../codec/index.ts';
 import type { MemberId } from '../raft/index.ts';
-import { type CallContext, type ClientCall, type ClientConnection, type SendStream, Writable } from '../wire/index.ts';
+import { withTimeout } from '../scheduler/index.ts';
+import {
+  type CallContext,
+  CallError,
+  type ClientCall,
+  type ClientConnection,
+  type SendStream,
+  Writable,
+} from '../wire/index.ts';
 import { helloProblem, STATE_METHOD } from './hello.ts';
 import { IncomingChunks } from './incoming-chunks.ts';
 import { SNAPSHOT_STALLED_MS_MAX } from './limits.ts';
@@ -41,17 +49,10 @@ export async function sendState(
     return;
   }
   const writable = new Writable(stream, call);
+  const stalled = (): Error =>
+    new CallError({ code: Status.aborted, message: `no progress for ${SNAPSHOT_STALLED_MS_MAX} ms` });
   const write = (chunk: Bytes): Promise<boolean> =>
-    new Promise((resolve, reject) => {
-      const stalled = clock.after(SNAPSHOT_STALLED_MS_MAX, () => {
-        stream.end({ code: Status.aborted, message: `no progress for ${SNAPSHOT_STALLED_MS_MAX} ms` });
-        resolve(false);
-      });
-      writable
-        .write(chunk)
-        .finally(() => stalled.cancel())
-        .then(resolve, reject);
-    });
+    withTimeout(clock, SNAPSHOT_STALLED_MS_MAX, writable.write(chunk), stalled);
   const snapshot = await state();
   let crc = 0;
   try {

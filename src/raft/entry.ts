@@ -52,6 +52,10 @@ export function entryBytes(entry: { readonly data: Bytes }): number {
   return entry.data.length + ENTRY_FIXED_BYTES;
 }
 
+export function entriesBytes(entries: readonly { readonly data: Bytes }[]): number {
+  return entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
+}
+
 /** Returns the position after checking that its numbers are exact integers. */
 export function checkedPosition<T extends Position>(position: T): T {
   const { index, term } = position;

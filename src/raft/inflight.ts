@@ -7,6 +7,8 @@
  *
  * Two bounds, on messages and on bytes; full when either is reached. A single message may be larger than the bytes
  * bound, otherwise a large entry could never be sent.
+ *
+ * raft.ts limits the entries that are being applied with the same window.
  */
 
 import { assert } from '../base/index.ts';

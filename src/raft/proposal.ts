@@ -8,7 +8,7 @@
 
 import { type ConfigurationChange, configurationAfter } from './conf-change.ts';
 import type { Configuration } from './configuration.ts';
-import { entryBytes } from './entry.ts';
+import { entriesBytes } from './entry.ts';
 import type { LeaderVerdict, MessageOf, Proposal, RequestId } from './message.ts';
 import { majority } from './quorum.ts';
 import type { Rejection } from './rejection.ts';
@@ -101,6 +101,6 @@ function losesMajority(state: RaftState, leadership: Leadership, { voters }: Con
 /** If nothing is uncommitted, a proposal of any size is accepted. Otherwise a large one never would be. */
 function exceedsUncommitted(state: RaftState, leadership: Leadership, proposals: readonly Proposal[]): boolean {
   const { uncommittedBytes } = leadership;
-  const bytes = proposals.reduce((sum, { data }) => sum + entryBytes({ data }), 0);
+  const bytes = entriesBytes(proposals);
   return uncommittedBytes > 0 && uncommittedBytes + bytes > state.limits.uncommittedBytesMax;
 }

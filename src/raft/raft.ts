@@ -16,7 +16,6 @@
  */
 
 import { assert, type Bytes, unreachable } from '../base/index.ts';
-import { ApplyingBytes } from './applying.ts';
 import type { ConfigurationChange } from './conf-change.ts';
 import { type Configuration, configurationOf, EMPTY_CONFIGURATION, type MemberId } from './configuration.ts';
 import {
@@ -28,7 +27,9 @@ import {
   onRequestVoteResponse,
   standForElection,
 } from './election.ts';
+import { entriesBytes } from './entry.ts';
 import { onAppendEntries, onHeartbeat, onInstallSnapshot } from './follower.ts';
+import { Inflight } from './inflight.ts';
 import type { Message, MessageOf, Proposal, RequestId } from './message.ts';
 import { onPropose, onProposeResponse, type ProposeResult, propose } from './proposal.ts';
 import type { RaftStatus, Ready, SoftState, Stored, Write } from './ready.ts';
@@ -85,11 +86,12 @@ export class Raft {
   #softState: SoftState;
   #writeNumber = 0;
   #persistedNumber = 0;
-  /** Bytes of entries that were handed out for applying and are not reported yet. */
-  readonly #applying = new ApplyingBytes();
+  /** The entries that were handed out for applying and are not reported yet. It protects a slow state machine. */
+  readonly #applying: Inflight;
 
   constructor(options: RaftOptions) {
     this.#state = new RaftState(options);
+    this.#applying = new Inflight(Number.POSITIVE_INFINITY, options.limits.applyingBytesMax);
     this.#hardState = options.stored.hardState;
     this.#softState = { role: 'follower', term: this.#state.term, leader: undefined };
   }
@@ -244,7 +246,7 @@ export class Raft {
   /** Everything up to `index` is applied. */
   appliedTo(index: number): void {
     this.#state.log.appliedTo(index);
-    this.#applying.free(index);
+    this.#applying.freeTo(index);
   }
 
   /** The transfer of a snapshot to `to` has ended. `arrived`: the member has all of it. */
@@ -287,7 +289,7 @@ export class Raft {
     return (
       state.outbox.hasFree ||
       this.#hasWrite() ||
-      (state.log.hasApplicable && this.#applying.bytes < state.limits.applyingBytesMax) ||
+      (state.log.hasApplicable && !this.#applying.full) ||
       state.reads.length > 0 ||
       state.proposals.length > 0 ||
       this.#softStateNow() !== undefined
@@ -301,9 +303,8 @@ export class Raft {
     const write = this.#takeWrite();
     const softState = this.#softStateNow();
     if (softState !== undefined) this.#softState = softState;
-    const mayApply = this.#applying.bytes < state.limits.applyingBytesMax;
-    const committed = mayApply ? state.log.takeApplicable(state.limits.committedBytesMax) : [];
-    this.#applying.add(committed);
+    const committed = this.#applying.full ? [] : state.log.takeApplicable(state.limits.committedBytesMax);
+    if (committed.length > 0) this.#applying.add(state.log.applying, entriesBytes(committed));
     const { reads, proposals } = state;
     state.reads = [];
     state.proposals = [];

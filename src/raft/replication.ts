@@ -17,7 +17,7 @@
 import { assert, EMPTY_BYTES, present } from '../base/index.ts';
 import { afterJoint } from './conf-change.ts';
 import { type Configuration, isJoint, isVoter, type MemberId, membersOf } from './configuration.ts';
-import { type Entry, entryBytes } from './entry.ts';
+import { type Entry, entriesBytes, entryBytes } from './entry.ts';
 import { Inflight } from './inflight.ts';
 import type { MessageOf } from './message.ts';
 import { Progress } from './progress.ts';
@@ -183,7 +183,7 @@ function sendAppends(state: RaftState, id: MemberId, progress: Progress, commitD
     const entries = log.slice(progress.next, log.lastIndex, limits.appendBytesMax);
     const quiet = entries.length === 0 && !progress.owed && progress.state === 'replicate';
     state.send(id, { kind: 'appendEntries', prevIndex, prevTerm, entries, commit: log.commit, quiet });
-    const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
+    const bytes = entriesBytes(entries);
     progress.sent(prevIndex + entries.length, bytes, log.commit);
   }
 }

@@ -26,11 +26,12 @@ import { authpb, etcdserverpb as pb } from '../gen/etcd.js';
 import type { AuthOutcome, Member, Proposal } from '../node/index.ts';
 import { Slices } from '../scheduler/index.ts';
 import { BOLT_KEY_BYTES_MAX } from '../snapshot/index.ts';
-import { type CallContext, CallError, type Message, type Method } from '../wire/index.ts';
+import { type CallContext, CallError, type Message, type UnaryHandler } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import type { JwtTokens } from './auth/jwt-tokens.ts';
 import type { Passwords } from './auth/passwords.ts';
 import { headerFields, headerOf } from './header.ts';
+import { type ServiceMethods, unaryMethods } from './method-table.ts';
 
 export interface AuthOptions {
   readonly member: Member;
@@ -62,26 +63,24 @@ const CHANGES: readonly (readonly [string, Proposal['kind']])[] = [
   ['RoleRevokePermission', 'authRoleRevokePermission'],
 ];
 
-type Handler = (request: Bytes, call: CallContext) => Promise<Message>;
-
-export function authMethods(options: AuthOptions): readonly (readonly [string, Method])[] {
+export function authMethods(options: AuthOptions): ServiceMethods {
   const service = new AuthService(options);
-  const unary = (name: string, handler: Handler): readonly [string, Method] => [
-    `/etcdserverpb.Auth/${name}`,
-    { kind: 'unary', handler },
-  ];
-  return [
-    ...CHANGES.map(([name, kind]) => unary(name, (request, call) => service.change(kind, request, call))),
-    unary('AuthStatus', () => service.status()),
-    unary('Authenticate', (request) => service.authenticate(request)),
-    unary('UserAdd', (request, call) => service.addUser(request, call)),
-    unary('UserChangePassword', (request, call) => service.changePassword(request, call)),
-    unary('UserGet', (request, call) => service.getUser(request, call)),
-    unary('UserList', (_request, call) => service.listUsers(call)),
-    unary('RoleAdd', (request, call) => service.addRole(request, call)),
-    unary('RoleGet', (request, call) => service.getRole(request, call)),
-    unary('RoleList', (_request, call) => service.listRoles(call)),
-  ];
+  const changes = CHANGES.map(([name, kind]): [string, UnaryHandler] => [
+    name,
+    (request, call) => service.change(kind, request, call),
+  ]);
+  return unaryMethods('etcdserverpb.Auth', {
+    ...Object.fromEntries(changes),
+    AuthStatus: () => service.status(),
+    Authenticate: (request) => service.authenticate(request),
+    UserAdd: (request, call) => service.addUser(request, call),
+    UserChangePassword: (request, call) => service.changePassword(request, call),
+    UserGet: (request, call) => service.getUser(request, call),
+    UserList: (_request, call) => service.listUsers(call),
+    RoleAdd: (request, call) => service.addRole(request, call),
+    RoleGet: (request, call) => service.getRole(request, call),
+    RoleList: (_request, call) => service.listRoles(call),
+  });
 }
 
 class AuthService {

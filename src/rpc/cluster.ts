@@ -4,24 +4,21 @@ import { type Bytes, RequestError } from '../base/index.ts';
 import { decodeMessage, encodeMessage, uint64Of } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import type { ClusterMember, Member } from '../node/index.ts';
-import type { Message, Method } from '../wire/index.ts';
+import type { Message } from '../wire/index.ts';
 import { headerFields } from './header.ts';
+import { type ServiceMethods, unaryMethods } from './method-table.ts';
 
 /** `promoted` is called after each attempt to promote a learner, with the reason if it was rejected. */
 export function clusterMethods(
   member: Member,
   promoted: (rejection: string | undefined) => void = () => undefined,
-): readonly (readonly [string, Method])[] {
-  const unary = (name: string, handler: (member: Member, request: Bytes) => Promise<Message>): [string, Method] => [
-    `/etcdserverpb.Cluster/${name}`,
-    { kind: 'unary', handler: (request) => handler(member, request) },
-  ];
-  return [
-    unary('MemberList', memberList),
-    unary('MemberAdd', memberAdd),
-    unary('MemberRemove', memberRemove),
-    unary('MemberUpdate', memberUpdate),
-    unary('MemberPromote', async (_, request) => {
+): ServiceMethods {
+  return unaryMethods('etcdserverpb.Cluster', {
+    MemberList: (request) => memberList(member, request),
+    MemberAdd: (request) => memberAdd(member, request),
+    MemberRemove: (request) => memberRemove(member, request),
+    MemberUpdate: (request) => memberUpdate(member, request),
+    MemberPromote: async (request) => {
       try {
         const response = await memberPromote(member, request);
         promoted(undefined);
@@ -30,8 +27,8 @@ export function clusterMethods(
         promoted(error instanceof RequestError ? error.message : 'internal error');
         throw error;
       }
-    }),
-  ];
+    },
+  });
 }
 
 async function memberList(member: Member, request: Bytes): Promise<Message> {

@@ -6,7 +6,8 @@
 import { type Bytes, RequestError } from '../base/index.ts';
 import { decodeMessage, encodeMessage } from '../codec/index.ts';
 import { grpc } from '../gen/etcd.js';
-import type { CallContext, Message, Method, SendStream } from '../wire/index.ts';
+import type { CallContext, Message, SendStream } from '../wire/index.ts';
+import type { ServiceMethods } from './method-table.ts';
 
 const { HealthCheckRequest, HealthCheckResponse } = grpc.health.v1;
 const { ServingStatus } = HealthCheckResponse;
@@ -38,10 +39,7 @@ export class ServingState {
 }
 
 /** As in etcd, a Check that requires a leader fails without one. So clients can find a member that is partitioned. */
-export function healthMethods(
-  state: ServingState,
-  member: { readonly leader: bigint },
-): readonly (readonly [string, Method])[] {
+export function healthMethods(state: ServingState, member: { readonly leader: bigint }): ServiceMethods {
   const handler = (request: Bytes, call: CallContext): Message => {
     if (member.leader === 0n && call.metadata.get('hasleader') === 'true') throw new RequestError('noLeader');
     return check(state, request);

@@ -18,10 +18,11 @@ import {
 import { checkTxnRead } from '../machine/index.ts';
 import { mayWrite, type OperationResult } from '../mvcc/index.ts';
 import type { Member, Outcome, Proposal } from '../node/index.ts';
-import type { CallContext, Message, Method } from '../wire/index.ts';
+import type { CallContext, Message } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerOf } from './header.ts';
 import { type AuthorizeRead, KvReads } from './kv-reads.ts';
+import { type ServiceMethods, unaryMethods } from './method-table.ts';
 import { rangeStream } from './range-stream.ts';
 import { KvPlan } from './response/kv-plan.ts';
 import { respond } from './response/respond.ts';
@@ -37,17 +38,19 @@ export interface KvOptions {
   readonly failpoints?: Failpoints | undefined;
 }
 
-export function kvMethods(options: KvOptions): readonly (readonly [string, Method])[] {
+export function kvMethods(options: KvOptions): ServiceMethods {
   const readOptions = { ...options, authorize: readAuthorizer(options) };
   const reads = new KvReads(readOptions);
   const kv = new KvService(options, reads);
   return [
-    ['/etcdserverpb.KV/Range', { kind: 'unary', handler: (request, call) => reads.range(request, call) }],
+    ...unaryMethods('etcdserverpb.KV', {
+      Range: (request, call) => reads.range(request, call),
+      Put: (request, call) => kv.put(request, call),
+      DeleteRange: (request, call) => kv.deleteRange(request, call),
+      Txn: (request, call) => kv.txn(request, call),
+      Compact: (request, call) => kv.compact(request, call),
+    }),
     ['/etcdserverpb.KV/RangeStream', { kind: 'serverStream', handler: rangeStream(readOptions) }],
-    ['/etcdserverpb.KV/Put', { kind: 'unary', handler: (request, call) => kv.put(request, call) }],
-    ['/etcdserverpb.KV/DeleteRange', { kind: 'unary', handler: (request, call) => kv.deleteRange(request, call) }],
-    ['/etcdserverpb.KV/Txn', { kind: 'unary', handler: (request, call) => kv.txn(request, call) }],
-    ['/etcdserverpb.KV/Compact', { kind: 'unary', handler: (request, call) => kv.compact(request, call) }],
   ];
 }
 

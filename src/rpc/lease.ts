@@ -17,27 +17,23 @@ import {
   writeHeader,
 } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
-import type { CallContext, Message, Method } from '../wire/index.ts';
+import type { CallContext, Message } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import { type KeepAliveOptions, KeepAliveStream } from './keep-alive-stream.ts';
+import { type ServiceMethods, unaryMethods } from './method-table.ts';
 import { respond } from './response/respond.ts';
 
 /** The other calls need what keepalives need. */
 export type LeaseOptions = KeepAliveOptions;
 
-export function leaseMethods(options: LeaseOptions): readonly (readonly [string, Method])[] {
-  const unary = (
-    name: string,
-    handler: (options: LeaseOptions, request: Bytes, call: CallContext) => Promise<Message>,
-  ): [string, Method] => [
-    `/etcdserverpb.Lease/${name}`,
-    { kind: 'unary', handler: (request, call) => handler(options, request, call) },
-  ];
+export function leaseMethods(options: LeaseOptions): ServiceMethods {
   return [
-    unary('LeaseGrant', leaseGrant),
-    unary('LeaseRevoke', leaseRevoke),
-    unary('LeaseTimeToLive', leaseTimeToLive),
-    unary('LeaseLeases', leaseLeases),
+    ...unaryMethods('etcdserverpb.Lease', {
+      LeaseGrant: (request, call) => leaseGrant(options, request, call),
+      LeaseRevoke: (request, call) => leaseRevoke(options, request, call),
+      LeaseTimeToLive: (request, call) => leaseTimeToLive(options, request, call),
+      LeaseLeases: (_request, call) => leaseLeases(options, call),
+    }),
     [
       '/etcdserverpb.Lease/LeaseKeepAlive',
       { kind: 'duplex', handler: (stream, call) => new KeepAliveStream(options, stream, call).serve() },
@@ -101,7 +97,7 @@ function* writeKeys(out: ListWriter, runs: Iterable<readonly Key[]>): Steps<void
  * LeaseLeasesResponse { header = 1, leases = 2 { ID = 1 } }. As in etcd, only for users who may read the keys of every
  * lease.
  */
-async function leaseLeases({ callers, clock, member }: LeaseOptions, _: Bytes, call: CallContext): Promise<Message> {
+async function leaseLeases({ callers, clock, member }: LeaseOptions, call: CallContext): Promise<Message> {
   const ids = await member.leases.list();
   const caller = callers.of(call);
   const isRoot = member.auth.allowsAll(caller.username);

@@ -14,9 +14,10 @@ import {
 import { decodeMessage, encodeMessage, uint64Of } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import type { Alarm, Member, MemoryStatus, StoreReader } from '../node/index.ts';
-import type { CallContext, Message, Method } from '../wire/index.ts';
+import type { CallContext, Message } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerFields } from './header.ts';
+import { type ServiceMethods, unaryMethods } from './method-table.ts';
 import { snapshotMethod } from './snapshot.ts';
 
 export interface MaintenanceOptions {
@@ -25,31 +26,26 @@ export interface MaintenanceOptions {
   readonly clock: Clock;
 }
 
-export function maintenanceMethods({
-  member,
-  callers,
-  clock,
-}: MaintenanceOptions): readonly (readonly [string, Method])[] {
+export function maintenanceMethods({ member, callers, clock }: MaintenanceOptions): ServiceMethods {
   return [
     ...storeMaintenanceMethods(member),
-    [
-      '/etcdserverpb.Maintenance/Alarm',
-      { kind: 'unary', handler: (request, call) => alarm(member, request, callers.of(call), call) },
-    ],
-    ['/etcdserverpb.Maintenance/MoveLeader', { kind: 'unary', handler: (request) => moveLeader(member, request) }],
+    ...unaryMethods('etcdserverpb.Maintenance', {
+      Alarm: (request, call) => alarm(member, request, callers.of(call), call),
+      MoveLeader: (request) => moveLeader(member, request),
+      Downgrade: (request) => downgrade(member, request),
+    }),
     ['/etcdserverpb.Maintenance/Snapshot', snapshotMethod(member, clock)],
-    ['/etcdserverpb.Maintenance/Downgrade', { kind: 'unary', handler: (request) => downgrade(member, request) }],
   ];
 }
 
 /** The methods that concern only this server's store. A replica serves them, too. */
-export function storeMaintenanceMethods(member: StoreReader): readonly (readonly [string, Method])[] {
-  return [
-    ['/etcdserverpb.Maintenance/Status', { kind: 'unary', handler: () => status(member) }],
-    ['/etcdserverpb.Maintenance/HashKV', { kind: 'unary', handler: (request) => hashKv(member, request) }],
-    ['/etcdserverpb.Maintenance/Hash', { kind: 'unary', handler: () => hash(member) }],
-    ['/etcdserverpb.Maintenance/Defragment', { kind: 'unary', handler: () => defragment(member) }],
-  ];
+export function storeMaintenanceMethods(member: StoreReader): ServiceMethods {
+  return unaryMethods('etcdserverpb.Maintenance', {
+    Status: () => status(member),
+    HashKV: (request) => hashKv(member, request),
+    Hash: () => hash(member),
+    Defragment: () => defragment(member),
+  });
 }
 
 export function status(member: StoreReader): Message {

@@ -3,7 +3,7 @@
  * from the start.
  */
 
-import type { Method } from '../wire/index.ts';
+import type { Method, UnaryHandler } from '../wire/index.ts';
 
 const UNARY: Readonly<Record<string, readonly string[]>> = {
   'etcdserverpb.KV': ['Range', 'Put', 'DeleteRange', 'Txn', 'Compact'],
@@ -65,3 +65,11 @@ export const METHOD_TABLE: ReadonlyMap<string, MethodEntry> = new Map([
   ...entriesOf(SERVER_STREAM, 'serverStream'),
   ...entriesOf(DUPLEX, 'duplex'),
 ]);
+
+/** The methods of one service, by full name. */
+export type ServiceMethods = readonly (readonly [string, Method])[];
+
+/** `service` is 'package.Service'; `handlers` are by the short names of the methods. */
+export function unaryMethods(service: string, handlers: Readonly<Record<string, UnaryHandler>>): ServiceMethods {
+  return Object.entries(handlers).map(([name, handler]) => [`/${service}/${name}`, { kind: 'unary', handler }]);
+}

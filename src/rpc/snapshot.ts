@@ -8,9 +8,9 @@
 
 import { type Bytes, type Clock, RequestError, STORAGE_VERSION } from '../base/index.ts';
 import { ProtoWriter, writeHeader } from '../codec/index.ts';
-import { type Member } from '../node/index.ts';
-import { Slices } from '../scheduler/index.ts';
-import { type SavedSnapshot } from '../snapshot/index.ts';
+import type { Member } from '../node/index.ts';
+import { Slices, withTimeout } from '../scheduler/index.ts';
+import type { SavedSnapshot } from '../snapshot/index.ts';
 import { type CallContext, type Message, type Method, type SendStream, Writable } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 
@@ -34,8 +34,9 @@ async function sendSnapshot(member: Member, clock: Clock, stream: SendStream, ca
   const snapshot = await member.snapshot();
   try {
     const writable = new Writable(stream, call);
+    const timedOut = (): Error => new RequestError('timeout');
     for await (const message of messagesOf(member, clock, snapshot)) {
-      if (!(await written(writable, message, clock))) return;
+      if (!(await withTimeout(clock, SNAPSHOT_UNREAD_MS_MAX, writable.write(message), timedOut))) return;
     }
     stream.end();
   } finally {
@@ -67,15 +68,4 @@ function encodeBlob(member: Member, blob: Bytes, remainingBytes: number): Messag
   writer.numberField(2, remainingBytes);
   writeHeader(writer, headerOf(member));
   return writer.finish();
-}
-
-/** Resolves to true when more may be sent, to false when the call has ended. Rejects with RequestError timeout. */
-function written(writable: Writable, message: Message, clock: Clock): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const unread = clock.after(SNAPSHOT_UNREAD_MS_MAX, () => reject(new RequestError('timeout')));
-    writable
-      .write(message)
-      .finally(() => unread.cancel())
-      .then(resolve, reject);
-  });
 }

@@ -4,4 +4,4 @@
  */
 
 export { Scheduler } from './scheduler.ts';
-export { nextTick, pause, Slices } from './slices.ts';
+export { nextTick, pause, Slices, withTimeout } from './slices.ts';

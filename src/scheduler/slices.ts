@@ -1,10 +1,18 @@
-/** Time slices for one long async task. */
+/** Waiting in async code, and time slices for one long task. */
 
 import { type Clock, SLICE_MS } from '../base/index.ts';
 
 /** Resolves after `delayMs`. */
 export function pause(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => void clock.after(delayMs, resolve));
+}
+
+/** Settles like `work`, or rejects with `timedOut()` after `limitMs`. The work continues, and its result is ignored. */
+export function withTimeout<T>(clock: Clock, limitMs: number, work: Promise<T>, timedOut: () => Error): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(limitMs, () => reject(timedOut()));
+    work.finally(() => timer.cancel()).then(resolve, reject);
+  });
 }
 
 /** Yields to the event loop: resolves after pending I/O was handled. */

@@ -257,7 +257,7 @@ export class WatchStream implements WatcherStream {
   #reportDrained(): void {
     if (this.#victims === undefined || this.#victims.size === 0) return;
     if (this.#channel.responses <= CHANNEL_RESPONSES_LOW && this.#channel.bytes <= CHANNEL_BYTES_MAX / 2) {
-      this.#watchable.drained(this);
+      this.#watchable.drained();
     }
   }
 

@@ -272,7 +272,7 @@ export class WatchableStore implements Watchable {
     return this.#requests.progressAll(stream);
   }
 
-  drained(_stream: WatcherStream): void {
+  drained(): void {
     this.#victimLoop.hurry();
   }
 

@@ -14,7 +14,7 @@ export interface Watchable {
   /** Handles a progress request for the whole stream (progress.ts). Returns whether it could respond at once. */
   progressAll(stream: WatcherStream): boolean;
   /** The channel of a stream with victims has drained. */
-  drained(stream: WatcherStream): void;
+  drained(): void;
   /** The newest revision that watchers were notified of. */
   rev(): number;
   /** Events have entered the stream's channel. */

@@ -49,10 +49,6 @@ export class WatcherGroup implements Iterable<Watcher> {
     this.#queue.push(watcher);
   }
 
-  contains(watcher: Watcher): boolean {
-    return watcher.group === this;
-  }
-
   /** Adds a watcher that is in no group. */
   add(watcher: Watcher): void {
     assert(watcher.group === undefined, () => `watcher ${watcher.id} is in a group already`);

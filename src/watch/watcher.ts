@@ -155,10 +155,6 @@ export class Watcher {
     return ((this.#flags ^ other.#flags) & (PREV_KV | FRAGMENT)) === 0;
   }
 
-  get victim(): boolean {
-    return this.state === 'victim';
-  }
-
   get compacted(): boolean {
     return this.state === 'compacted';
   }

@@ -9,6 +9,7 @@
 
 import { type Clock, Status, type Timer } from '../../base/index.ts';
 import type { Balancer } from '../../failover/index.ts';
+import { pause } from '../../scheduler/index.ts';
 import { type CallListener, type CallMetadata, type Message, REFUSED_STREAM } from '../../wire/index.ts';
 import type { UpstreamChannel } from './channel.ts';
 import type { ConnectionCall, UpstreamConnection } from './connection.ts';
@@ -57,7 +58,7 @@ export class ChannelPool implements UpstreamConnection {
   async #grow(): Promise<void> {
     this.#isGrowing = true;
     while (this.#queue.size > 0 && this.isOpen) {
-      if (!(await this.#addChannel())) await new Promise<void>((resolve) => this.#clock.after(RETRY_MS, resolve));
+      if (!(await this.#addChannel())) await pause(this.#clock, RETRY_MS);
       for (const queued of this.#queue) {
         const free = this.#free();
         if (free === undefined) break;

@@ -1,7 +1,7 @@
 /** The watch messages that a split stream sends or rewrites. */
 
 import type { Bytes } from '../../base/index.ts';
-import { type EncodedMessage, encodeMessage, fragmentsOf, ProtoReader } from '../../codec/index.ts';
+import { byteAt, type EncodedMessage, encodeMessage, ProtoReader } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 
 // Fields and tags of a WatchResponse: proto/rpc.proto.
@@ -46,14 +46,4 @@ export function beginsWithEvents(message: EncodedMessage): boolean {
   if (byteAt(message, 0) !== HEADER_TAG || headerBytes >= 0x80) return false;
   const tag = byteAt(message, 2 + headerBytes);
   return tag === EVENT_TAG || tag === FRAGMENT_TAG;
-}
-
-/** 0 beyond the end. */
-function byteAt(message: EncodedMessage, offset: number): number {
-  let at = offset;
-  for (const chunk of fragmentsOf(message)) {
-    if (at < chunk.length) return chunk[at] as number;
-    at -= chunk.length;
-  }
-  return 0;
 }

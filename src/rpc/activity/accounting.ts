@@ -16,9 +16,10 @@ import {
   Recent,
   Status,
 } from '../../base/index.ts';
+import { lengthOf } from '../../codec/index.ts';
 import type { Call, CallContext, CallStatus, Interceptor, Message } from '../../wire/index.ts';
 import { Account, type ClientName, type ClientReport, idOf, METHOD_NAMES, MINUTE_MS, MINUTES } from './account.ts';
-import { hashOfField, lengthOf, numberField } from './peek.ts';
+import { hashOfField, numberField } from './peek.ts';
 import { type SubjectReader, shortNameOf, subjectReader } from './subject.ts';
 import { type StreamTap, tapStreams, tapUnary } from './tap.ts';
 

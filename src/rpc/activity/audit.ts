@@ -1,7 +1,6 @@
 /** The audit log: decides which calls get a line, and writes it when their outcome is known. */
 
 import {
-  type Bytes,
   type Clock,
   EMPTY_BYTES,
   Fifo,
@@ -13,7 +12,7 @@ import {
   rangeOf,
   Status,
 } from '../../base/index.ts';
-import { decodeWatchRequest, fragmentsOf, ProtocolError, uint64Of } from '../../codec/index.ts';
+import { decodeWatchRequest, joined, ProtocolError, uint64Of } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import type { EndedLease } from '../../node/index.ts';
 import { type Call, type CallContext, type CallStatus, type Interceptor, type Message, OK } from '../../wire/index.ts';
@@ -156,13 +155,10 @@ export class Audit {
 
 const ignore = (): void => undefined;
 
-/** For small responses only. */
-const wholeOf = (message: Message): Bytes => Buffer.concat(fragmentsOf(message));
-
 /** The server chooses the id of a new lease or member, so it is in the response. */
 function withAssignedId(name: string, subject: Subject, response: Message | undefined): Subject {
   if (response === undefined || (name !== 'LeaseGrant' && name !== 'MemberAdd')) return subject;
-  const bytes = wholeOf(response);
+  const bytes = joined(response);
   const assigned =
     name === 'LeaseGrant'
       ? { lease: uint64Of(pb.LeaseGrantResponse.decode(bytes).ID).toString(16) }
@@ -190,7 +186,7 @@ function watchTap(
     sent: (message) => {
       const range = numberField(message, CREATED) === 1 ? pending.shift() : undefined;
       if (range === undefined) return;
-      const { canceled, cancel_reason: reason } = pb.WatchResponse.decode(wholeOf(message));
+      const { canceled, cancel_reason: reason } = pb.WatchResponse.decode(joined(message));
       created(range, canceled ? { code: Status.invalidArgument, message: reason } : OK, revisionOf(message));
     },
   };

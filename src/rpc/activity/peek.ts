@@ -4,20 +4,12 @@
  * server write them.
  */
 
-import { isStreamed } from '../../codec/index.ts';
+import { byteAt } from '../../codec/index.ts';
 import type { Message } from '../../wire/index.ts';
 
 const HEADER_TAG = 0x0a;
 const REVISION = 3;
 const VARINT_BYTES_MAX = 10;
-
-export function lengthOf(message: Message): number {
-  if (message instanceof Uint8Array) return message.length;
-  if (isStreamed(message)) return message.streamedBytes;
-  let length = 0;
-  for (const fragment of message) length += fragment.length;
-  return length;
-}
 
 /** The revision in the header; 0 if there is none, or if the message is produced while it is sent. */
 export function revisionOf(message: Message): number {
@@ -69,15 +61,4 @@ function numberAt(message: Message, from: number): number {
     if (byte < 0x80) break;
   }
   return value;
-}
-
-/** 0 beyond the end. */
-function byteAt(message: Message, offset: number): number {
-  if (message instanceof Uint8Array) return offset < message.length ? (message[offset] as number) : 0;
-  let at = offset;
-  for (const fragment of message) {
-    if (at < fragment.length) return fragment[at] as number;
-    at -= fragment.length;
-  }
-  return 0;
 }

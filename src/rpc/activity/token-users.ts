@@ -4,7 +4,7 @@
  */
 
 import { EMPTY_BYTES } from '../../base/index.ts';
-import { fragmentsOf } from '../../codec/index.ts';
+import { joined } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import type { CallContext, Interceptor } from '../../wire/index.ts';
 import { tokenOf } from '../auth/callers.ts';
@@ -30,7 +30,7 @@ export class TokenUsers {
       () => undefined,
       ({ request }, _begun, _status, response) => {
         if (response === undefined) return;
-        const { token } = pb.AuthenticateResponse.decode(Buffer.concat(fragmentsOf(response)));
+        const { token } = pb.AuthenticateResponse.decode(joined(response));
         this.#users.set(token, nameIn(request ?? EMPTY_BYTES).slice(0, NAME_LENGTH_MAX));
         const [oldest = ''] = this.#users.keys();
         if (this.#users.size > TOKENS_MAX) this.#users.delete(oldest);

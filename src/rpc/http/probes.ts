@@ -13,6 +13,7 @@
 
 import { type Clock, messageOf } from '../../base/index.ts';
 import type { DiskStatus, StoreReader } from '../../node/index.ts';
+import { withTimeout } from '../../scheduler/index.ts';
 import { getOnly, type HttpHandler, type HttpRequest, type HttpResponse, plainError } from '../../wire/index.ts';
 import { firstKeyOf } from './first-key.ts';
 
@@ -53,7 +54,7 @@ const serializableRead: Check = async ({ member }) => void (await member.range(P
 
 const linearizableRead: Check = async ({ member, clock }) => {
   const limitMs = brokenDisk(member) === undefined ? READ_WITHIN_MS : READ_WITHOUT_DISK_WITHIN_MS;
-  await within(limitMs, clock, member.readIndex());
+  await withTimeout(clock, limitMs, member.readIndex(), () => new Error(`no answer within ${limitMs} ms`));
   await member.range(PROBE);
 };
 
@@ -78,14 +79,6 @@ const PROBLEMS: Readonly<Record<DiskStatus['state'], string>> = {
 
 function brokenDisk(member: StoreReader): DiskStatus | undefined {
   return member.status().disks.find(({ state }) => state !== 'writable');
-}
-
-/** Rejects if `work` has not ended by then; what comes of it later is of no interest. */
-async function within(limitMs: number, clock: Clock, work: Promise<void>): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    const limit = clock.after(limitMs, () => reject(new Error(`no answer within ${limitMs} ms`)));
-    work.then(resolve, reject).finally(() => limit.cancel());
-  });
 }
 
 const LIVEZ: Checks = new Map([['serializable_read', serializableRead]]);

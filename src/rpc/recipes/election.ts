@@ -7,28 +7,20 @@ import { type Bytes, bytesOf, EMPTY_BYTES, equalBytes, keyOf, RequestError } fro
 import { decodeMessage, encodeMessage, int64Of } from '../../codec/index.ts';
 import { v3electionpb as pb } from '../../gen/etcd.js';
 import type { Member } from '../../node/index.ts';
-import {
-  type CallContext,
-  callStatusOf,
-  type Message,
-  type Method,
-  type SendStream,
-  Writable,
-} from '../../wire/index.ts';
+import { type CallContext, callStatusOf, type Message, type SendStream, Writable } from '../../wire/index.ts';
 import { headerFields } from '../header.ts';
+import { type ServiceMethods, unaryMethods } from '../method-table.ts';
 import { type RecipeOptions, type Slot, WaitQueue } from './wait-queue.ts';
 
-export function electionMethods(member: Member, options: RecipeOptions): readonly (readonly [string, Method])[] {
+export function electionMethods(member: Member, options: RecipeOptions): ServiceMethods {
   const election = new ElectionService(member, options);
-  const unary = (
-    name: string,
-    handler: (request: Bytes, call: CallContext) => Promise<Message>,
-  ): readonly [string, Method] => [`/v3electionpb.Election/${name}`, { kind: 'unary', handler }];
   return [
-    unary('Campaign', (request, call) => election.campaign(request, call)),
-    unary('Proclaim', (request, call) => election.proclaim(request, call)),
-    unary('Leader', (request, call) => election.leader(request, call)),
-    unary('Resign', (request, call) => election.resign(request, call)),
+    ...unaryMethods('v3electionpb.Election', {
+      Campaign: (request, call) => election.campaign(request, call),
+      Proclaim: (request, call) => election.proclaim(request, call),
+      Leader: (request, call) => election.leader(request, call),
+      Resign: (request, call) => election.resign(request, call),
+    }),
     [
       '/v3electionpb.Election/Observe',
       { kind: 'serverStream', handler: (request, stream, call) => election.observe(request, stream, call) },

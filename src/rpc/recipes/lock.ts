@@ -7,16 +7,17 @@ import { type Bytes, bytesOf, EMPTY_BYTES, keyOf } from '../../base/index.ts';
 import { decodeMessage, encodeMessage, int64Of } from '../../codec/index.ts';
 import { v3lockpb as pb } from '../../gen/etcd.js';
 import type { Member } from '../../node/index.ts';
-import type { CallContext, Message, Method } from '../../wire/index.ts';
+import type { CallContext, Message } from '../../wire/index.ts';
 import { headerFields } from '../header.ts';
+import { type ServiceMethods, unaryMethods } from '../method-table.ts';
 import { LocalServices } from './local-services.ts';
 import { type RecipeOptions, WaitQueue } from './wait-queue.ts';
 
-export function lockMethods(member: Member, options: RecipeOptions): readonly (readonly [string, Method])[] {
-  return [
-    ['/v3lockpb.Lock/Lock', { kind: 'unary', handler: (request, call) => lock(member, options, request, call) }],
-    ['/v3lockpb.Lock/Unlock', { kind: 'unary', handler: (request, call) => unlock(member, options, request, call) }],
-  ];
+export function lockMethods(member: Member, options: RecipeOptions): ServiceMethods {
+  return unaryMethods('v3lockpb.Lock', {
+    Lock: (request, call) => lock(member, options, request, call),
+    Unlock: (request, call) => unlock(member, options, request, call),
+  });
 }
 
 async function lock(member: Member, options: RecipeOptions, request: Bytes, call: CallContext): Promise<Message> {

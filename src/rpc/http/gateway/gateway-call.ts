@@ -5,7 +5,7 @@
  *     streams   a line for each:     {"result":{"header":{..},"events":[..]}}
  */
 
-import type { Bytes, Clock, Status, Timer } from '../../../base/index.ts';
+import { type Bytes, type Clock, Status, type Timer } from '../../../base/index.ts';
 import {
   fragmentsOf,
   isStreamed,
@@ -23,6 +23,7 @@ import {
   type Message,
   MessagePump,
   type MethodObserver,
+  OK,
 } from '../../../wire/index.ts';
 import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
 import { CHUNK_BYTES, JsonChunks } from './json-chunks.ts';
@@ -31,10 +32,7 @@ import type { Shape } from './shape.ts';
 
 const JSON_HEADERS = { 'Content-Type': 'application/json', 'Grpc-Metadata-Content-Type': 'application/grpc' };
 
-const OK: CallStatus = { code: 0, message: '' };
-const CANCELED: Status = 1;
-
-const DEADLINE_EXCEEDED: CallStatus = { code: 4, message: 'context deadline exceeded' };
+const DEADLINE_EXCEEDED: CallStatus = { code: Status.deadlineExceeded, message: 'context deadline exceeded' };
 
 /** The header 'Grpc-Metadata-Token: T' is the metadata 'token: T' of a gRPC call. */
 const METADATA_PREFIX = 'grpc-metadata-';
@@ -97,7 +95,7 @@ export class GatewayCall implements CallContext, DuplexStream {
     this.#observer = observer;
     this.#clock = clock;
     observer.started();
-    exchange.onGone(() => this.#cancel(CANCELED));
+    exchange.onGone(() => this.#cancel(Status.canceled));
     exchange.onWritable(() => {
       if (this.#resumeSending !== undefined) this.#resumeSending();
       else if (!this.#pump.isBusy) this.#guarded(this.#onWritable);
