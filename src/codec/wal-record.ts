@@ -5,11 +5,12 @@
  *     record        08 type | 10 crc | 1a length data
  *     padding       zeros up to a multiple of 8, so that every length word is at a multiple of 8
  *
- * `crc` is the CRC-32C of the data of all records so far, including this one. It forms a chain: after a record that
- * is missing, changed, or left from the file's earlier use, no CRC matches. A record of type `crc` adds nothing
- * to the chain and only repeats its value. Without data it opens a file, and has the last CRC of the previous
- * file. With data it is a *seal*. A seal ends each group of records that were written together, and
- * one more follows the group's sync:
+ * `crc` is the CRC-32C of the data of all records so far, including this one. It forms a chain: after a record that is
+ * missing, changed, or left from the file's earlier use, no CRC matches.
+ *
+ * A record of type `crc` adds nothing to the chain and only repeats its value. Without data it opens a file, and has
+ * the last CRC of the previous file. With data it is a *seal*. A seal ends each group of records that were written
+ * together, and one more follows the group's sync:
  *
  *     record record record seal | seal | record seal | seal | 0 0 0 | stale records of the file's earlier use
  *     one write, one sync         after the sync
@@ -268,7 +269,7 @@ export function* taggedSeals(file: Bytes, from: number, tag: Bytes): Iterable<Wa
   const buffer = Buffer.from(file.buffer, file.byteOffset, file.length);
   const tagAtMin = FRAME_HEAD_BYTES_MIN + SEAL_TAG_AT;
   for (let found = buffer.indexOf(tag, from + tagAtMin); found >= 0; found = buffer.indexOf(tag, found + 1)) {
-    // The CRC is a varint, so the tag is up to four bytes later. Rounding down to the alignment removes them.
+    // The CRC is a varint, so the seal may begin up to four bytes earlier. It begins at an aligned offset.
     const offset = found - tagAtMin - ((found - tagAtMin) % WAL_ALIGNMENT_BYTES);
     const seal = sealAt(offset, readWalRecord(file, offset), tag);
     if (seal?.syncedOffset !== undefined) yield seal;

@@ -147,14 +147,14 @@ const [, MAJOR = '', MINOR = ''] = VERSION.exec(CLUSTER_VERSION) ?? [];
  */
 export function downgrade(member: Member, request: Bytes): Message {
   const { action, version } = decodeMessage(pb.DowngradeRequest, request);
-  if (action !== pb.DowngradeRequest.DowngradeAction.CANCEL) throw new RequestError(rejectionOf(version ?? ''));
+  if (action !== pb.DowngradeRequest.DowngradeAction.CANCEL) throw new RequestError(downgradeRejection(version ?? ''));
   return encodeMessage(pb.DowngradeResponse, {
     header: headerFields(member),
     version: `${MAJOR}.${MINOR}`,
   });
 }
 
-function rejectionOf(target: string): 'badDowngradeVersion' | 'invalidDowngradeTarget' | 'noDowngrade' {
+function downgradeRejection(target: string): 'badDowngradeVersion' | 'invalidDowngradeTarget' | 'noDowngrade' {
   const [whole, major, minor] = VERSION.exec(target) ?? [];
   if (whole === undefined) return 'badDowngradeVersion';
   return major === MAJOR && Number(minor) === Number(MINOR) - 1 ? 'noDowngrade' : 'invalidDowngradeTarget';

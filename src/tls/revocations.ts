@@ -89,7 +89,7 @@ const endOf = (lists: readonly RevocationList[]): number =>
  * Node does not report which chain OpenSSL has verified. It links the certificates by their names, in the order in
  * which they were sent. So an expired or forged certificate could hide a revoked one of the same name.
  *
- * The trusted CA at which the chain ends. Undefined if a certificate on the way is out of date at `wallMs`, or
+ * Returns that CA. Undefined if a certificate on the way is out of date at `wallMs`, or
  * is not signed by the next one.
  */
 function issuerOf(
@@ -119,13 +119,11 @@ function isInDate({ validFrom, validTo }: X509Certificate, wallMs: number): bool
 /** OpenSSL's store on Debian and Alpine, and on Red Hat's systems. */
 const OPENSSL_FILES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/cert.pem'];
 
-/** Kept, because parsing them takes a tenth of a second. */
+/** The system's CAs are cached, because parsing them takes a tenth of a second. */
 let listed: readonly X509Certificate[] | undefined;
 
 /**
- * The CAs that Node trusts where no file names any.
- *
- * Node does not list OpenSSL's own store (--use-openssl-ca), so its file is read.
+ * The CAs that Node trusts by default. It does not list OpenSSL's store (--use-openssl-ca), so that file is read.
  */
 function systemCas(): readonly X509Certificate[] {
   // Node 20 does not have this function.

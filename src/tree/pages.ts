@@ -412,7 +412,7 @@ export class Pages {
 }
 
 /**
- * The children of an inner page of the tree of keys (page-tree.ts). Its link is child 0, and each separator has a child
+ * A child of an inner page. The page's link is child 0, and each separator has a child
  * as its number.
  */
 export function childOf(inner: Pages, page: number, child: number): number {

@@ -4,7 +4,7 @@
  *     /health   {"health":"true","reason":""}, or 503 {"health":"false","reason":"ALARM NOSPACE"}
  *               ?serializable=true checks this member alone
  *               ?exclude=NOSPACE ignores that alarm, and a full disk
- *     /livez    should the process stay?             ok, or 503 and what failed
+ *     /livez    is the process alive?                ok, or 503 and what failed
  *     /readyz   may clients be sent here?            /readyz/linearizable_read runs one check alone
  *               ?verbose lists the passing checks too, ?exclude=non_learner leaves one out
  *

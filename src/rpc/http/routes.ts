@@ -44,9 +44,7 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRoutes {
   ]);
 }
 
-/**
- * /debug/vars: the variables of Go's `expvar` that etcd publishes. Some metric collectors read them.
- */
+/** /debug/vars: the variables of Go's `expvar` that etcd publishes. Some metric collectors read them. */
 function debugVars(member: StoreReader): object {
   const { heapTotal, heapUsed, rss } = process.memoryUsage();
   return {

@@ -72,7 +72,7 @@ const GO_CODES: Readonly<Partial<Record<Status, string>>> = {
   [Status.invalidArgument]: 'InvalidArgument',
 };
 
-/** Why auth forbids a watch. */
+/** The reason in the response to a watch that auth forbids. */
 function rejectionOf(code: ErrorCode): string {
   const { status, text } = ERRORS[code];
   return `rpc error: code = ${GO_CODES[status] ?? 'Unknown'} desc = ${text}`;

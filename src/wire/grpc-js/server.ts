@@ -154,7 +154,7 @@ function statusObject(status: CallStatus): Partial<grpc.StatusObject> {
 }
 
 /**
- * Messages as grpc-js takes them. It copies what a serializer returns behind gRPC's five-byte prefix:
+ * A message in chunks, as grpc-js takes it. grpc-js copies what a serializer returns behind gRPC's five-byte prefix:
  *
  *     output = allocate(5 + given.byteLength)     given.copy(output, 5)
  *

@@ -91,10 +91,10 @@ export function firstKeysIn(member: Pick<Member, 'range'>): FirstKeys {
   };
 }
 
-/** After this time a page is returned with what it has. */
+/** After this time a search returns the keys that it has found. */
 const PAGE_MS = 200;
 
-/** Keys that are read at once. */
+/** Keys that a search reads at once. */
 const KEYS_READ = 100;
 
 interface SearchRequest {
@@ -108,7 +108,7 @@ interface SearchRequest {
 
 /**
  * Finds keys by any part of their names. It looks at one key after the other, so a page ends after a while and says
- * where to continue. What begins with the text is left out: the tree shows it, and there may be millions.
+ * where to continue. Keys that begin with the text are left out: the tree shows them, and there may be millions.
  *
  *     keys  /app/1  /old/App  /old/map  app        text 'app'        ->  /app/1  /old/App
  */
