@@ -15,7 +15,7 @@ import type { Configuration, MemberId, Entry as RaftEntry, HardState as RaftHard
 import { formsOf } from './member-name.ts';
 import { ProtocolError, ProtoReader } from './proto-reader.ts';
 import { joined, ProtoWriter } from './proto-writer.ts';
-import type { Entry, HardState } from './raft-entry.ts';
+import type { WalEntry, WalHardState } from './raft-entry.ts';
 
 /** A member's id in Raft, from its 64-bit id in the API. */
 export function raftId(id: bigint): MemberId {
@@ -60,7 +60,7 @@ export function decodeConfiguration(bytes: Bytes): Configuration {
 }
 
 /** Converts an entry to its form in the log. */
-export function storedEntry(entry: RaftEntry): Entry {
+export function storedEntry(entry: RaftEntry): WalEntry {
   const { index, term } = entry;
   if (entry.kind === 'normal') return { type: 'normal', index, term, data: entry.data };
   const writer = new ProtoWriter();
@@ -70,7 +70,7 @@ export function storedEntry(entry: RaftEntry): Entry {
 }
 
 /** Converts an entry from its form in the log. Throws ProtocolError for entries of other programs. */
-export function raftEntry({ type, index, term, data }: Entry): RaftEntry {
+export function raftEntry({ type, index, term, data }: WalEntry): RaftEntry {
   if (type === 'normal') return { kind: 'normal', index, term, data };
   if (type === 'confChange') throw new ProtocolError(`entry ${index} is a change of membership in etcd's own encoding`);
   let configuration: Configuration | undefined;
@@ -85,10 +85,10 @@ export function raftEntry({ type, index, term, data }: Entry): RaftEntry {
   return { kind: 'configuration', index, term, configuration, data: owned };
 }
 
-export function storedHardState({ term, vote, commit }: RaftHardState): HardState {
+export function storedHardState({ term, vote, commit }: RaftHardState): WalHardState {
   return { term, vote: vote === undefined ? 0n : memberIdOf(vote), commit };
 }
 
-export function raftHardState({ term, vote, commit }: HardState): RaftHardState {
+export function raftHardState({ term, vote, commit }: WalHardState): RaftHardState {
   return { term, vote: vote === 0n ? undefined : raftId(vote), commit };
 }

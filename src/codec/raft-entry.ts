@@ -13,7 +13,7 @@ import { StrictReader, VARINT_BYTES_MAX, varintBytes, writeIdVarint, writeVarint
 export type EntryType = 'normal' | 'confChange' | 'confChangeV2';
 
 /** An entry of the Raft log. Term and index have at most 53 bits. */
-export interface Entry {
+export interface WalEntry {
   readonly type: EntryType;
   readonly term: number;
   readonly index: number;
@@ -22,7 +22,7 @@ export interface Entry {
 }
 
 /** The state that a member must have on disk before it responds to a message. */
-export interface HardState {
+export interface WalHardState {
   readonly term: number;
   /** The member that it voted for in `term`; 0n for none. */
   readonly vote: bigint;
@@ -30,7 +30,7 @@ export interface HardState {
 }
 
 /** Everything up to `index` is in the store or in a snapshot. Reading the log begins here. */
-export interface SnapshotMark {
+export interface WalSnapshotMark {
   readonly index: number;
   readonly term: number;
   /** raftpb.ConfState at `index`; may be empty. */
@@ -64,7 +64,7 @@ const FIELD_4_BYTES = (4 << 3) | 2;
 export const ENTRY_HEAD_BYTES_MAX: number = 4 + 1 + 2 * VARINT_BYTES_MAX + 5;
 
 /** Writes a raftpb.Entry without the bytes of its data, which must follow. Returns the position behind it. */
-export function writeEntryHead(to: Bytes, at: number, entry: Entry): number {
+export function writeEntryHead(to: Bytes, at: number, entry: WalEntry): number {
   let position = at;
   to[position++] = FIELD_1;
   to[position++] = TYPE_NUMBERS[entry.type];
@@ -77,7 +77,7 @@ export function writeEntryHead(to: Bytes, at: number, entry: Entry): number {
 }
 
 /** Decodes an entry; its data is a view. Undefined if the bytes differ from what this server writes. */
-export function decodeEntry(bytes: Bytes): Entry | undefined {
+export function decodeEntry(bytes: Bytes): WalEntry | undefined {
   const reader = new StrictReader(bytes);
   const type = ENTRY_TYPES[reader.number(FIELD_1)];
   const term = reader.number(FIELD_2);
@@ -97,7 +97,7 @@ function encodedVote(vote: bigint): Bytes {
   return voteLast.bytes;
 }
 
-export function encodeHardState(state: HardState): Bytes {
+export function encodeHardState(state: WalHardState): Bytes {
   const vote = encodedVote(state.vote);
   // The exact length: a view of a small array would move it out of V8's heap, which is slow.
   const bytes = new Uint8Array(3 + varintBytes(state.term) + vote.length + varintBytes(state.commit));
@@ -111,7 +111,7 @@ export function encodeHardState(state: HardState): Bytes {
   return bytes;
 }
 
-export function decodeHardState(bytes: Bytes): HardState | undefined {
+export function decodeHardState(bytes: Bytes): WalHardState | undefined {
   const reader = new StrictReader(bytes);
   const term = reader.number(FIELD_1);
   const vote = reader.id(FIELD_2);
@@ -119,7 +119,7 @@ export function decodeHardState(bytes: Bytes): HardState | undefined {
   return reader.done ? { term, vote, commit } : undefined;
 }
 
-export function encodeSnapshotMark(mark: SnapshotMark): Bytes {
+export function encodeSnapshotMark(mark: WalSnapshotMark): Bytes {
   const { index, term, confState } = mark;
   const bytes = new Uint8Array(3 + 2 * VARINT_BYTES_MAX + varintBytes(confState.length) + confState.length);
   bytes[0] = FIELD_1;
@@ -136,7 +136,7 @@ export function encodeSnapshotMark(mark: SnapshotMark): Bytes {
 }
 
 /** The conf state is a view of `bytes`. */
-export function decodeSnapshotMark(bytes: Bytes): SnapshotMark | undefined {
+export function decodeSnapshotMark(bytes: Bytes): WalSnapshotMark | undefined {
   const reader = new StrictReader(bytes);
   const index = reader.number(FIELD_1);
   const term = reader.number(FIELD_2);

@@ -28,7 +28,7 @@
 
 import { assert, type Bytes, EMPTY_BYTES, equalBytes } from '../base/index.ts';
 import { quickCrc32c } from './quick-crc32c.ts';
-import { ENTRY_HEAD_BYTES_MAX, type Entry, writeEntryHead } from './raft-entry.ts';
+import { ENTRY_HEAD_BYTES_MAX, type WalEntry, writeEntryHead } from './raft-entry.ts';
 import { StrictReader, varintBytes, writeVarint } from './strict.ts';
 
 export type WalRecordType = 'metadata' | 'entry' | 'hardState' | 'crc' | 'snapshotMark';
@@ -69,7 +69,7 @@ const TERMINATOR_BYTES = 64;
 
 /** The most bytes that a record, an entry and a seal take in the file. */
 export const walRecordBytesMax = (dataBytes: number): number => FRAME_BYTES_MAX + dataBytes;
-export const walEntryBytesMax = (entry: Entry): number => FRAME_BYTES_MAX + ENTRY_HEAD_BYTES_MAX + entry.data.length;
+export const walEntryBytesMax = (entry: WalEntry): number => FRAME_BYTES_MAX + ENTRY_HEAD_BYTES_MAX + entry.data.length;
 export const WAL_SEAL_BYTES_MAX: number = FRAME_BYTES_MAX + 4 * SEAL_FIELD_BYTES + TERMINATOR_BYTES;
 
 /**
@@ -132,7 +132,7 @@ export class WalRecordWriter {
   }
 
   /** Adds an entry. Its data is copied once. */
-  entry(entry: Entry): void {
+  entry(entry: WalEntry): void {
     const head = this.#entryHead;
     const headBytes = writeEntryHead(head, 0, entry);
     this.#crc = quickCrc32c(entry.data, quickCrc32c(head, this.#crc, 0, headBytes));

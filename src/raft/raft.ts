@@ -32,7 +32,7 @@ import { onAppendEntries, onHeartbeat, onInstallSnapshot } from './follower.ts';
 import { Inflight } from './inflight.ts';
 import type { Message, MessageOf, Proposal, RequestId } from './message.ts';
 import { onPropose, onProposeResponse, type ProposeResult, propose } from './proposal.ts';
-import type { RaftStatus, Ready, SoftState, Stored, Write } from './ready.ts';
+import type { LogWrite, RaftStatus, Ready, SoftState, Stored } from './ready.ts';
 import {
   checkQuorum,
   onAppendEntriesAccepted,
@@ -510,7 +510,7 @@ export class Raft {
   }
 
   /** The commit index alone does not need a write. It is part of the others. */
-  #takeWrite(): Write | undefined {
+  #takeWrite(): LogWrite | undefined {
     if (!this.#hasWrite()) return undefined;
     const state = this.#state;
     this.#writeNumber++;

@@ -48,7 +48,7 @@ export interface Stored {
  * it. The order within is snapshot, entries, hard state. A crash may tear it anywhere, because nothing was promised
  * yet.
  */
-export interface Write {
+export interface LogWrite {
   readonly number: number;
   /**
    * Replaces the log and the owner's state, which the owner has received already. Both must be durable before the write
@@ -89,7 +89,7 @@ export interface Ready {
   readonly softState: SoftState | undefined;
 
   /** To be written and synced after all earlier writes; then `persisted(write.number)`. */
-  readonly write: Write | undefined;
+  readonly write: LogWrite | undefined;
 
   /**
    * May be sent at once, before the write. Their order matters only for speed. With `installSnapshot` the owner sends

@@ -5,7 +5,6 @@ import {
   decodeHardState,
   decodeSnapshotMark,
   decodeWalMetadata,
-  type Entry,
   encodeHardState,
   encodeSnapshotMark,
   encodeWalMetadata,
@@ -13,6 +12,7 @@ import {
   readWalRecord,
   sealAt,
   taggedSeals,
+  type WalEntry,
   WalRecordWriter,
   walEntryBytesMax,
   walSegmentTag,
@@ -23,13 +23,13 @@ import { raftpb, walpb } from '../../src/gen/etcd.js';
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const CONF_STATE = Uint8Array.of(8, 1);
 
-function encodeEntry(entry: Entry): Uint8Array {
+function encodeEntry(entry: WalEntry): Uint8Array {
   const head = new Uint8Array(100);
   const length = writeEntryHead(head, 0, entry);
   return Buffer.concat([head.subarray(0, length), entry.data]);
 }
 
-const ENTRIES: readonly Entry[] = [
+const ENTRIES: readonly WalEntry[] = [
   { type: 'normal', term: 0, index: 1, data: new Uint8Array(0) },
   { type: 'normal', term: 3, index: 127, data: Uint8Array.of(1, 2, 3) },
   { type: 'confChange', term: 128, index: 2 ** 31, data: new Uint8Array(200).fill(7) },

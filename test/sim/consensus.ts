@@ -13,7 +13,7 @@
  */
 
 import { type Bytes, equalBytes } from '../../src/base/index.ts';
-import { type Entry, raftId } from '../../src/codec/index.ts';
+import { raftId, type WalEntry } from '../../src/codec/index.ts';
 import type { Configuration, Message } from '../../src/raft/index.ts';
 import type { History } from './history.ts';
 import type { MemberLog } from './member-log.ts';
@@ -82,7 +82,7 @@ export class Consensus {
    * Somebody's log takes an entry in, behind one of `termBefore` (undefined: that one is gone). By induction, whole
    * logs match.
    */
-  entered({ index, term, data }: Entry, termBefore: number | undefined): void {
+  entered({ index, term, data }: WalEntry, termBefore: number | undefined): void {
     const key = `${index}/${term}`;
     const known = this.#entries.get(key);
     if (known === undefined) {

@@ -11,7 +11,7 @@
  */
 
 import { below, type Prng, pick } from '../../src/base/index.ts';
-import { type Entry, raftEntry, raftId } from '../../src/codec/index.ts';
+import { raftEntry, raftId, type WalEntry } from '../../src/codec/index.ts';
 import { decodeMembershipChange } from '../../src/machine/index.ts';
 import { SimulatedHost } from './host.ts';
 import type { Birth, SimulatedMember, Surroundings } from './member.ts';
@@ -69,7 +69,7 @@ export class DiskLoss {
   }
 
   /** Checks a replacement when it first enters a log, which is the leader's. */
-  entered(stored: Entry): void {
+  entered(stored: WalEntry): void {
     const entry = stored.type === 'normal' ? undefined : raftEntry(stored);
     if (entry?.kind !== 'configuration') return;
     const { added, removed } = decodeMembershipChange(entry.data);

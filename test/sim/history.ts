@@ -17,7 +17,7 @@ import {
   decodeLeaseRevoke,
   decodePut,
   decodeTxn,
-  type Entry,
+  type WalEntry,
 } from '../../src/codec/index.ts';
 import type { LeaseRevokeRequest } from '../../src/machine/index.ts';
 import type { Compare, Operation } from '../../src/mvcc/index.ts';
@@ -142,7 +142,7 @@ export class History {
     return [...keyValues.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
-  commit({ index, term, type, data }: Entry): void {
+  commit({ index, term, type, data }: WalEntry): void {
     ensure(index === this.lastIndex + 1, () => `entry ${index} is committed after ${this.lastIndex}`);
     const effect = { index, term, request: undefined, ok: true, succeeded: undefined, deleted: 0 };
     if (type !== 'normal' || data.length === 0) this.#effects.push({ ...effect, ...this.#position() });

@@ -9,25 +9,25 @@
 
 import {
   decodeConfiguration,
-  type Entry,
-  type HardState,
   raftEntry,
-  type SnapshotMark,
+  type WalEntry,
+  type WalHardState,
+  type WalSnapshotMark,
 } from '../../src/codec/index.ts';
 import { type Configuration, EMPTY_CONFIGURATION } from '../../src/raft/index.ts';
 import type { DataDirectory, Wal } from '../../src/storage/index.ts';
 import { ensure } from './violation.ts';
 
 type Call =
-  | { readonly kind: 'append'; readonly entries: readonly Entry[]; readonly hardState: HardState | undefined }
-  | { readonly kind: 'reset'; readonly mark: SnapshotMark };
+  | { readonly kind: 'append'; readonly entries: readonly WalEntry[]; readonly hardState: WalHardState | undefined }
+  | { readonly kind: 'reset'; readonly mark: WalSnapshotMark };
 
-const EMPTY_MARK: SnapshotMark = { index: 0, term: 0, confState: new Uint8Array(0) };
+const EMPTY_MARK: WalSnapshotMark = { index: 0, term: 0, confState: new Uint8Array(0) };
 
 /** A log at one moment. */
 export class LogState {
   start = EMPTY_MARK;
-  entries: Entry[] = [];
+  entries: WalEntry[] = [];
   term = 0;
   vote = 0n;
 
@@ -36,7 +36,7 @@ export class LogState {
   }
 
   /** Undefined where it has no entry, or none any more. */
-  entryAt(index: number): Entry | undefined {
+  entryAt(index: number): WalEntry | undefined {
     return this.entries[index - this.start.index - 1];
   }
 
@@ -98,13 +98,13 @@ export class MemberLog {
   durable: LogState = new LogState();
   #underWay: Call[] = [];
   readonly #failed: (error: unknown) => void;
-  readonly #entered: (entry: Entry, termBefore: number | undefined) => void;
+  readonly #entered: (entry: WalEntry, termBefore: number | undefined) => void;
 
   /**
    * `failed` is notified of what must not be and is noticed where nobody could catch it; `entered` of each entry, and
    * of the term of the one before.
    */
-  constructor(failed: (error: unknown) => void, entered: (entry: Entry, termBefore: number | undefined) => void) {
+  constructor(failed: (error: unknown) => void, entered: (entry: WalEntry, termBefore: number | undefined) => void) {
     this.#failed = failed;
     this.#entered = entered;
   }
@@ -137,7 +137,7 @@ export class MemberLog {
     return done;
   }
 
-  #report(entries: readonly Entry[]): void {
+  #report(entries: readonly WalEntry[]): void {
     try {
       for (const entry of entries) this.#entered(entry, this.appended.termAt(entry.index - 1));
     } catch (error) {

@@ -4,7 +4,7 @@
  */
 
 import { below, type Prng, SeededPrng } from '../../src/base/index.ts';
-import { type Entry, type PeerMembers, type RejoinRequest, raftId } from '../../src/codec/index.ts';
+import { type PeerMembers, type RejoinRequest, raftId, type WalEntry } from '../../src/codec/index.ts';
 import type { BootedNode, ClusterMember, DiskFailure, Node, PeerEndpoint, PeerNetwork } from '../../src/node/index.ts';
 import type { PeerAddress, PeerTransport } from '../../src/peer/index.ts';
 import { type Message } from '../../src/raft/index.ts';
@@ -55,7 +55,7 @@ export interface Surroundings {
   readonly says: (member: SimulatedMember) => void;
   readonly sent: (member: SimulatedMember, message: Message) => void;
   /** An entry is in somebody's log, behind one of this term. */
-  readonly entered: (entry: Entry, termBefore: number | undefined) => void;
+  readonly entered: (entry: WalEntry, termBefore: number | undefined) => void;
   /** Something must not be. */
   readonly failed: (error: unknown) => void;
   /** The life is about to end, perhaps in the middle of a step. */

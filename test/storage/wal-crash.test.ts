@@ -8,7 +8,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { below, present, SeededPrng } from '../../src/base/index.ts';
-import type { Entry, HardState, SnapshotMark } from '../../src/codec/index.ts';
+import type { WalEntry, WalHardState, WalSnapshotMark } from '../../src/codec/index.ts';
 import { type RecoveredWal, Wal, WalCorruptError } from '../../src/storage/index.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 import { entry, METADATA, stateOf } from '../support/wal-entry.ts';
@@ -18,16 +18,16 @@ const SEED = Number(process.env['WAL_CRASH_SEED'] ?? 20_260_101);
 const RUNS = Number(process.env['WAL_CRASH_RUNS'] ?? 150);
 
 type Record =
-  | { readonly entry: Entry }
-  | { readonly hardState: HardState }
-  | { readonly mark: SnapshotMark }
-  | { readonly reset: SnapshotMark };
+  | { readonly entry: WalEntry }
+  | { readonly hardState: WalHardState }
+  | { readonly mark: WalSnapshotMark }
+  | { readonly reset: WalSnapshotMark };
 
 /** The state after these records, by the rules of the log in their simplest form. */
 function modelState(records: readonly Record[]): string {
-  let hardState: HardState = { term: 0, vote: 0n, commit: 0 };
-  let mark: SnapshotMark = { index: 0, term: 0, confState: new Uint8Array(0) };
-  let entries: Entry[] = [];
+  let hardState: WalHardState = { term: 0, vote: 0n, commit: 0 };
+  let mark: WalSnapshotMark = { index: 0, term: 0, confState: new Uint8Array(0) };
+  let entries: WalEntry[] = [];
   for (const record of records) {
     if ('hardState' in record) hardState = record.hardState;
     else if ('reset' in record) {
@@ -86,7 +86,7 @@ class Life {
       };
     });
     if (count > 0) this.lastIndex = first + count - 1;
-    let hardState: HardState | undefined;
+    let hardState: WalHardState | undefined;
     if (count === 0 || this.#pick(2) === 0) {
       this.floor += this.#pick(this.lastIndex - this.floor + 1);
       hardState = { term: this.term, vote: BigInt(this.#serial++), commit: this.floor };

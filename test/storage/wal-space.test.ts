@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { below, SeededPrng } from '../../src/base/index.ts';
-import type { Entry } from '../../src/codec/index.ts';
+import type { WalEntry } from '../../src/codec/index.ts';
 import type { DiskFile } from '../../src/storage/disk/disk.ts';
 import { Wal, WalWriteError } from '../../src/storage/index.ts';
 import { FIRST_BYTES, SPARE_RETRY_MS } from '../../src/storage/wal/wal-segment.ts';
@@ -38,7 +38,7 @@ async function appendUntilShort(wal: Wal): Promise<number> {
 }
 
 /** Never rejects. */
-async function append(wal: Wal, entries: readonly Entry[]): Promise<string> {
+async function append(wal: Wal, entries: readonly WalEntry[]): Promise<string> {
   try {
     await wal.append(entries);
     return 'written';
@@ -102,7 +102,7 @@ test('a young log on a full disk has most of its small file left for pending wri
   await disk.makeDirectory('/d');
   const wal = await Wal.create(disk, '/d', METADATA, { clock: new SimulatedClock() });
   disk.setFreeBytes(0);
-  const large = (index: number): Entry => ({ ...entry(index), data: new Uint8Array(100_000) });
+  const large = (index: number): WalEntry => ({ ...entry(index), data: new Uint8Array(100_000) });
   let index = 0;
   while (!wal.isShortOfSpace) {
     await wal.append([large(++index)]);

@@ -11,6 +11,7 @@ import { present, SeededPrng } from '../../src/base/index.ts';
 import type {
   Entry,
   Limits,
+  LogWrite,
   MemberId,
   Message,
   Position,
@@ -18,7 +19,6 @@ import type {
   Ready,
   SnapshotMark,
   Stored,
-  Write,
 } from '../../src/raft/index.ts';
 
 /** The code under test: src/raft, or a copy of it with something broken on purpose. */
@@ -59,7 +59,7 @@ export class ClusterMember {
   /** The synced part of the disk. */
   stored: Stored;
   /** Writes in flight, oldest first. */
-  writes: Write[] = [];
+  writes: LogWrite[] = [];
   /** Handed out for applying, not applied yet. */
   toApply: Entry[] = [];
   machine: MachineState = { index: 0, digest: 0 };
@@ -85,7 +85,7 @@ export class ClusterMember {
 }
 
 /** The disk after a write: the entries replace whatever was from their first index on. */
-function writtenTo(stored: Stored, write: Write): Stored {
+function writtenTo(stored: Stored, write: LogWrite): Stored {
   const snapshot = write.snapshot ?? stored.snapshot;
   let entries = write.snapshot === undefined ? stored.entries : [];
   const first = write.entries[0];

@@ -1,22 +1,22 @@
 /** Entries and states of a log, made and shown in a few characters. */
 
-import type { Entry, HardState } from '../../src/codec/index.ts';
+import type { WalEntry, WalHardState } from '../../src/codec/index.ts';
 import type { RecoveredWal } from '../../src/storage/index.ts';
 
 export const METADATA = { nodeId: 0x8e9e05c52164694dn, clusterId: 0xcdf818194e3a8c32n };
 
 /** An entry whose data shows where it came from: its index, term and a filling of so many bytes. */
-export function entry(index: number, term = 1, fillingBytes = 20): Entry {
+export function entry(index: number, term = 1, fillingBytes = 20): WalEntry {
   const data = new TextEncoder().encode(`${index}@${term} ${'.'.repeat(fillingBytes)}`);
   return { type: 'normal', term, index, data };
 }
 
 /** Entries from..to. */
-export function entries(from: number, to: number, term = 1, fillingBytes = 20): Entry[] {
+export function entries(from: number, to: number, term = 1, fillingBytes = 20): WalEntry[] {
   return Array.from({ length: to - from + 1 }, (_, i) => entry(from + i, term, fillingBytes));
 }
 
-export function hardState(term: number, commit: number, vote = 0xffff_ffff_ffff_fff1n): HardState {
+export function hardState(term: number, commit: number, vote = 0xffff_ffff_ffff_fff1n): WalHardState {
   return { term, vote, commit };
 }
 

@@ -15,6 +15,7 @@ import { encodeConfiguration, memberIdOf, storedEntry, storedHardState } from '.
 import type { PeerTransport } from '../../peer/index.ts';
 import type {
   ConfigurationChange,
+  LogWrite,
   MemberId,
   Message,
   MessageOf,
@@ -24,7 +25,6 @@ import type {
   Ready,
   SnapshotMark,
   TransferResult,
-  Write,
 } from '../../raft/index.ts';
 import { type Wal, WalWriteError } from '../../storage/index.ts';
 import { ProposalQueue } from '../propose/proposal-queue.ts';
@@ -468,7 +468,7 @@ export class RaftLog implements ReplicatedLog {
   }
 
   /** Never rejects: a log that cannot be written ends the member. */
-  async #write(write: Write): Promise<void> {
+  async #write(write: LogWrite): Promise<void> {
     const { owner } = this.#options;
     try {
       // Writes that follow a snapshot must wait for it.
@@ -501,7 +501,7 @@ export class RaftLog implements ReplicatedLog {
     await failpoints?.reach('raftAfterWALRelease');
   }
 
-  #append({ entries, hardState }: Write): Promise<void> {
+  #append({ entries, hardState }: LogWrite): Promise<void> {
     return this.#options.wal.append(
       entries.map(storedEntry),
       hardState === undefined ? undefined : storedHardState(hardState),

@@ -9,13 +9,13 @@
 import { present } from '../../base/index.ts';
 import {
   decodeConfiguration,
-  type Entry,
   entryMemory,
   raftEntry,
   raftHardState,
   raftId,
   storedEntry,
   storedHardState,
+  type WalEntry,
 } from '../../codec/index.ts';
 import { type ClusterMember, CONFIGURATION_STATE, encodeMembershipChange } from '../../machine/index.ts';
 import {
@@ -70,7 +70,7 @@ function isUnbegun({ backend, hardState, metadata, snapshotMark }: DataDirectory
 }
 
 /** The entry with a copy of its data, which was a view of a whole file. */
-function kept(entry: Entry): RaftEntry {
+function kept(entry: WalEntry): RaftEntry {
   return raftEntry({ ...entry, data: entryMemory.copy(entry.data, 0) });
 }
 

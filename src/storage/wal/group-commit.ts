@@ -7,7 +7,7 @@
  *                           append d  (collect) ...                    └ write d ...
  */
 
-import { type Entry, type HardState, type SnapshotMark, WAL_SEAL_BYTES_MAX } from '../../codec/index.ts';
+import { WAL_SEAL_BYTES_MAX, type WalEntry, type WalHardState, type WalSnapshotMark } from '../../codec/index.ts';
 import { WalFailedError, WalWriteError } from './wal-error.ts';
 
 /** Calls are added to a group up to this size; later calls wait for the next group. A single call may be larger. */
@@ -17,9 +17,9 @@ const QUEUE_BYTES_MAX = 512 * 1024 * 1024;
 
 /** A call of append, markSnapshot or resetTo. */
 export interface WalCall {
-  readonly entries: readonly Entry[];
-  readonly hardState: HardState | undefined;
-  readonly mark: SnapshotMark | undefined;
+  readonly entries: readonly WalEntry[];
+  readonly hardState: WalHardState | undefined;
+  readonly mark: WalSnapshotMark | undefined;
   /** Drops all entries: the log restarts after the mark. */
   readonly resets: boolean;
   /** The log's last index after this call. */

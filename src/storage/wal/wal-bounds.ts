@@ -4,12 +4,12 @@ import {
   encodeHardState,
   encodeSnapshotMark,
   encodeWalMetadata,
-  type HardState,
-  type SnapshotMark,
   WAL_SEAL_BYTES_MAX,
+  type WalHardState,
   type WalMetadata,
   type WalPosition,
   WalRecordWriter,
+  type WalSnapshotMark,
   walRecordBytesMax,
   walSegmentTag,
 } from '../../codec/index.ts';
@@ -25,8 +25,8 @@ export interface SegmentHeader {
   /** The chain's value at the end of the previous segment. */
   readonly crc: number;
   readonly metadata: WalMetadata;
-  readonly hardState: HardState;
-  readonly mark: SnapshotMark;
+  readonly hardState: WalHardState;
+  readonly mark: WalSnapshotMark;
 }
 
 /**

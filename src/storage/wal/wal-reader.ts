@@ -16,14 +16,14 @@ import {
   decodeHardState,
   decodeSnapshotMark,
   decodeWalMetadata,
-  type Entry,
-  type HardState,
   quickCrc32c,
   readWalRecord,
-  type SnapshotMark,
   sealAt,
+  type WalEntry,
+  type WalHardState,
   type WalMetadata,
   type WalRead,
+  type WalSnapshotMark,
   walSegmentTag,
 } from '../../codec/index.ts';
 import type { Disk } from '../disk/disk.ts';
@@ -42,13 +42,13 @@ export interface Segment extends SegmentName {
 
 export interface WalContents {
   readonly metadata: WalMetadata;
-  readonly hardState: HardState;
-  readonly snapshotMark: SnapshotMark;
+  readonly hardState: WalHardState;
+  readonly snapshotMark: WalSnapshotMark;
   /**
    * Entries after the snapshot mark, without a gap. Their data are views of the files' bytes: copying them would take
    * twice the time.
    */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly WalEntry[];
   readonly lastIndex: number;
   readonly segments: readonly Segment[];
   /** The last segment's tag, the offset of the next record, the chain's value there, and the file's size. */
@@ -73,8 +73,8 @@ interface Stop {
   readonly reason: string;
 }
 
-export const EMPTY_HARD_STATE: HardState = { term: 0, vote: 0n, commit: 0 };
-export const EMPTY_SNAPSHOT_MARK: SnapshotMark = { index: 0, term: 0, confState: EMPTY_BYTES };
+export const EMPTY_HARD_STATE: WalHardState = { term: 0, vote: 0n, commit: 0 };
+export const EMPTY_SNAPSHOT_MARK: WalSnapshotMark = { index: 0, term: 0, confState: EMPTY_BYTES };
 
 /** Reads all segments in `directory`. Changes nothing. Throws WalCorruptError. */
 export async function readWal(disk: Disk, directory: string): Promise<WalContents> {
@@ -130,7 +130,7 @@ class WalReader {
   #mark = EMPTY_SNAPSHOT_MARK;
   /** The index before the first of #entries. */
   #base = 0;
-  #entries: Entry[] = [];
+  #entries: WalEntry[] = [];
   /** The last segment with which the log was reset. */
   #resetSequence = 0;
   #cut: WalCut | undefined;
@@ -308,7 +308,7 @@ class WalReader {
   }
 
   /** An entry with an existing index replaces that entry and all after it: Raft has discarded them. */
-  #takeEntry(entry: Entry, segment: Segment): void {
+  #takeEntry(entry: WalEntry, segment: Segment): void {
     if (entry.index > this.#lastIndex + 1) {
       const reason = `entry ${entry.index} follows entry ${this.#lastIndex}`;
       throw new WalCorruptError(segment.path, this.#position, reason);
@@ -321,7 +321,7 @@ class WalReader {
     segment.maxIndex = Math.max(segment.maxIndex, entry.index);
   }
 
-  #takeMark(mark: SnapshotMark): void {
+  #takeMark(mark: WalSnapshotMark): void {
     this.#mark = mark;
     if (mark.index >= this.#lastIndex) {
       this.#base = mark.index;
@@ -334,7 +334,7 @@ class WalReader {
 }
 
 /** The snapshot mark in a file's header. At most a hard state precedes it. */
-function headerMark(file: Bytes, position: number): SnapshotMark | undefined {
+function headerMark(file: Bytes, position: number): WalSnapshotMark | undefined {
   let read = readWalRecord(file, position);
   if (read.kind === 'record' && read.type === 'hardState') read = readWalRecord(file, read.end);
   return read.kind === 'record' && read.type === 'snapshotMark' ? decodeSnapshotMark(read.data) : undefined;

@@ -20,15 +20,15 @@
 import { performance } from 'node:perf_hooks';
 import { assert, type Clock, type FailpointName, type Failpoints, InvariantError, present } from '../../base/index.ts';
 import {
-  type Entry,
   encodeHardState,
   encodeSnapshotMark,
-  type HardState,
-  type SnapshotMark,
   WAL_SEAL_BYTES_MAX,
+  type WalEntry,
+  type WalHardState,
   type WalMetadata,
   type WalPosition,
   WalRecordWriter,
+  type WalSnapshotMark,
   walEntryBytesMax,
   walRecordBytesMax,
 } from '../../codec/index.ts';
@@ -66,13 +66,13 @@ export interface WalOptions {
 export interface RecoveredWal {
   readonly wal: Wal;
   readonly metadata: WalMetadata;
-  readonly hardState: HardState;
-  readonly snapshotMark: SnapshotMark;
+  readonly hardState: WalHardState;
+  readonly snapshotMark: WalSnapshotMark;
   /**
    * Entries after the snapshot mark. Their data are views of whole files: code that keeps one keeps a segment in
    * memory.
    */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly WalEntry[];
   /** A torn write that was truncated. */
   readonly cut: WalCut | undefined;
 }
@@ -82,8 +82,8 @@ interface WalState {
   readonly segments: readonly Segment[];
   readonly file: DiskFile;
   readonly metadata: WalMetadata;
-  readonly hardState: HardState;
-  readonly snapshotMark: SnapshotMark;
+  readonly hardState: WalHardState;
+  readonly snapshotMark: WalSnapshotMark;
   readonly lastIndex: number;
   readonly crc: number;
   readonly position: WalPosition;
@@ -110,14 +110,14 @@ export class Wal {
   #position: WalPosition;
   #crc: number;
   #lastIndex: number;
-  #hardState: HardState;
-  #mark: SnapshotMark;
+  #hardState: WalHardState;
+  #mark: WalSnapshotMark;
 
   readonly #queue: GroupCommit;
   #releasing: Promise<void> = Promise.resolve();
   #closed = false;
   #waitsForSpace = true;
-  #droppedAtClose: SnapshotMark | undefined;
+  #droppedAtClose: WalSnapshotMark | undefined;
   #bytesWritten = 0;
 
   private constructor(disk: Disk, directory: string, options: WalOptions, spares: SpareSegments, state: WalState) {
@@ -212,7 +212,7 @@ export class Wal {
    * `entries` until then. Rejects with WalWriteError (definitely not written) or WalFailedError (unknown; every later
    * call fails too).
    */
-  append(entries: readonly Entry[], hardState?: HardState): Promise<void> {
+  append(entries: readonly WalEntry[], hardState?: WalHardState): Promise<void> {
     const last = entries.at(-1);
     if (last === undefined && hardState === undefined) return Promise.resolve();
     const { failure, lastIndex: lastBefore } = this.#queue;
@@ -227,7 +227,7 @@ export class Wal {
   }
 
   /** Records that everything up to mark.index is safe in the store. Resolves and rejects as append does. */
-  markSnapshot(mark: SnapshotMark): Promise<void> {
+  markSnapshot(mark: WalSnapshotMark): Promise<void> {
     assert(mark.index >= this.#mark.index, `a snapshot mark goes back, to ${mark.index}`);
     const bytesMax = walRecordBytesMax(HARD_STATE_BYTES_MAX + mark.confState.length);
     const lastIndex = Math.max(this.#queue.lastIndex, mark.index);
@@ -239,7 +239,7 @@ export class Wal {
    * behind it. The hard state stays. The log continues in a new file, whose name and mark appear together: a crash
    * leaves the whole old log or nothing of it. Resolves and rejects as append does.
    */
-  resetTo(mark: SnapshotMark): Promise<void> {
+  resetTo(mark: WalSnapshotMark): Promise<void> {
     assert(mark.index > this.#mark.index, `a snapshot mark goes back, to ${mark.index}`);
     return this.#enqueue({
       entries: [],
@@ -277,7 +277,7 @@ export class Wal {
    * Lets close() drop all entries up to mark.index, if none follow: the store has them, durably, and no other member
    * needs them. The next start then need not read them.
    */
-  dropAtClose(mark: SnapshotMark): void {
+  dropAtClose(mark: WalSnapshotMark): void {
     this.#droppedAtClose = mark;
   }
 
@@ -461,7 +461,7 @@ export class Wal {
    * written. Then the old file records that it has a successor, so that the loss of that one would be noticed. With
    * `newMark` the log restarts after it: the file's header has that mark, and its name has the next index.
    */
-  async #switch(newMark?: SnapshotMark): Promise<void> {
+  async #switch(newMark?: WalSnapshotMark): Promise<void> {
     const mark = newMark ?? this.#mark;
     const lastIndex = newMark?.index ?? this.#lastIndex;
     const name = { sequence: this.#segment.sequence + 1, firstIndex: lastIndex + 1 };
@@ -507,7 +507,7 @@ function spareSegments(disk: Disk, directory: string, options: WalOptions, lastB
   });
 }
 
-function checkSequence(entries: readonly Entry[], lastIndex: number): void {
+function checkSequence(entries: readonly WalEntry[], lastIndex: number): void {
   let expected = Math.min(entries[0]?.index ?? 1, lastIndex + 1);
   for (const { index } of entries) {
     if (index !== expected || index < 1) throw new InvariantError(`entry ${index} where ${expected} is next`);
