@@ -73,7 +73,7 @@ const { txn: txnRequest } = fc.letrec<{ txn: object; op: object }>((tie) => ({
   ),
 }));
 
-// ---- The twin: the generated classes decode, and what they give is put into our words. ----
+// ---- The twin: the generated classes decode, and the result is converted to our types. ----
 
 const latin1 = (value: Uint8Array): string => Buffer.from(value).toString('latin1');
 const number = (value: unknown): number => Number(String(value));
@@ -250,7 +250,7 @@ test.each([
   ['unknown target, equal', { key, result: 0, target: 9, version: 7 }, ALWAYS],
   ['unknown target, not equal', { key, result: 3, target: 9, version: 7 }, NEVER],
   ['unknown target and result', { key, result: 9, target: 9 }, ALWAYS],
-])('a compare with an %s comes to what it comes to in etcd', (_, wire, expected) => {
+])('a compare with an %s has the same result as in etcd', (_, wire, expected) => {
   expect(onlyCompare(wire)).toEqual({ range: { key: 'k', end: undefined }, ...expected });
 });
 

@@ -145,8 +145,7 @@ test('an incomplete or invalid record is bad; zeros are unwritten space', () => 
       const copy = file.slice();
       copy[at] = (copy[at] ?? 0) ^ (1 << bit);
       const read = readWalRecord(copy, 8);
-      // Only type, CRC and data may change without its being seen here: the first two by their sense, the last by its
-      // CRC.
+      // Only a change of type, CRC or data may pass here. The caller checks those.
       const intact = read.kind === 'record' && read.type === 'hardState' && crc32c(read.data) === read.crc;
       expect(intact, `byte ${at} bit ${bit}`).toBe(false);
     }

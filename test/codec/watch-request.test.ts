@@ -31,7 +31,7 @@ const request = fc.oneof(
 const encode = (fields: object): Buffer =>
   Buffer.from(pb.WatchRequest.encode(pb.WatchRequest.fromObject(fields)).finish());
 
-/** The twin: the generated classes decode, and what they give is put into our words. */
+/** The twin: the generated classes decode, and the result is converted to our types. */
 function expected(encoded: Uint8Array): object {
   const { request_union: kind, create_request, cancel_request } = pb.WatchRequest.decode(encoded);
   if (kind === 'progress_request') return { kind: 'progress' };

@@ -5,8 +5,8 @@
  *     preface, SETTINGS, then frames: mostly well-formed ones on streams that mostly exist, with header blocks that are
  *     mostly headers; some bytes are changed; all of it is cut anywhere
  *
- * The server must never throw, must not keep calls of a connection that is gone, and must end what it cuts off with
- * GOAWAY.
+ * The server must never throw, must not keep calls of a connection that is gone, and must send GOAWAY before it
+ * disconnects.
  */
 
 import { Duplex } from 'node:stream';
@@ -114,7 +114,7 @@ class Grammar {
   }
 }
 
-/** One conversation. Throws what the server throws, or if it did what it must not. */
+/** One conversation. Throws if the server throws or breaks one of these rules. */
 export async function fuzzOnce(seed: number): Promise<void> {
   const grammar = new Grammar(seed);
   let open = 0;

@@ -16,7 +16,7 @@ const MINUTE = 60_000;
 const HOUR = 3_600_000;
 const ALL = Number.POSITIVE_INFINITY;
 
-/** A primary whose clock is looked at often, as a running process does. */
+/** A leader that reads its clock often, as a running process does. */
 class World {
   readonly leases: Leases;
   lessor: Lessor;
@@ -38,7 +38,7 @@ class World {
     this.lessor.revoked(id);
   }
 
-  /** Passes time in steps of `stepMs`; the ids that come to their end, each with when. */
+  /** Passes time in steps of `stepMs`; returns the expired ids with their times. */
   pass(ms: number, stepMs = 100): string[] {
     const ended: string[] = [];
     const until = this.now + ms;
@@ -60,7 +60,7 @@ class World {
     this.lessor.promote(this.now, ALL);
   }
 
-  /** Writes down what is due, and has it applied. */
+  /** Takes the checkpoints that are due, and applies them. */
   checkpoint(): string[] {
     return this.lessor.takeCheckpoints(this.now, ALL).map(({ id, remainingTtl }) => {
       this.leases.checkpoint(id, remainingTtl);
@@ -173,7 +173,7 @@ test('short leases and the last minutes of long ones get no checkpoints', () => 
   expect(world.checkpoint()).toEqual([]);
 });
 
-test('a checkpoint is taken back before the lease is renewed', () => {
+test('a checkpoint is cleared before the lease is renewed', () => {
   const world = new World();
   world.grant(7n, 3600);
   world.pass(CHECKPOINT_INTERVAL_MS);
@@ -190,7 +190,7 @@ test('a checkpoint is taken back before the lease is renewed', () => {
   expect(world.lessor.remainingMs(7n, world.now)).toBe(HOUR + ELECTION_MS);
 });
 
-test('the next leader takes back a checkpoint before a renewal, too', () => {
+test('the next leader clears a checkpoint before a renewal, too', () => {
   const world = new World();
   world.grant(7n, 3600);
   world.pass(CHECKPOINT_INTERVAL_MS);
@@ -199,7 +199,7 @@ test('the next leader takes back a checkpoint before a renewal, too', () => {
   expect(world.renew(7n)).toBe('written');
 });
 
-test("the time that a process sleeps is not the leases'", () => {
+test('the time in which the process is paused does not count', () => {
   const sleeper = new World();
   sleeper.grant(7n, 5);
   sleeper.pass(3000);
@@ -285,7 +285,7 @@ test('the lessor agrees with a naive one', () => {
 });
 
 test('no lease ends early, whichever member leads and however long leaders are paused', () => {
-  // A year of changes: renewals are promises that a lease lives for a TTL from then on, on the clock of the world.
+  // A year of changes: renewals are promises that a lease lives for a TTL from then on, in real time.
   const step = fc.oneof(
     {
       weight: 6,
@@ -343,6 +343,6 @@ test('no lease ends early, whichever member leads and however long leaders are p
     }),
     { seed: 43, numRuns: 60 },
   );
-  // It was about something.
+  // The run was not trivial.
   expect(Math.min(ends, written)).toBeGreaterThan(20);
 });

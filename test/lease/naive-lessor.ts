@@ -1,6 +1,5 @@
 /**
- * The lessor's twin, for leases short enough never to be written down: a list, gone through each time. Its clock never
- * sleeps.
+ * The lessor's twin, for leases that are too short for checkpoints. It scans a list each time, and is never paused.
  */
 
 interface NaiveLease {

@@ -1,4 +1,4 @@
-/** The machine rejects what the author of an entry may not have, and changes nothing then. */
+/** The machine rejects an entry whose author lacks the permission, and changes nothing. */
 
 import { expect, test } from 'vitest';
 import { type Author, AuthStore, type Caller, NOBODY } from '../../src/auth/index.ts';

@@ -1,4 +1,4 @@
-/** The transport over the network, when the other end is not as it should be. */
+/** The transport over the network, with peers that are down, slow or misconfigured. */
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { decodePeerFrame, encodePeerAck } from '../../src/codec/index.ts';
@@ -220,7 +220,7 @@ describe('connecting', () => {
     }
   });
 
-  test.each(['no url', 'http://'])('an address that is none (%s) is complained of, and corrected', async (bad) => {
+  test.each(['no url', 'http://'])('an invalid address (%s) is logged, and can be corrected', async (bad) => {
     const one = world.transport('1', { logger, observer });
     one.setPeers([{ id: '2', urls: [bad] }]);
     one.send([heartbeat('1', '2', 1)]);
@@ -299,7 +299,7 @@ describe('a peer that does not respond', () => {
     });
     const one = memberOne([port]);
     const appends = Array.from({ length: count }, (_, i) => append('1', '2', i, appendBytes));
-    // On a second stream it is as on the first: what is owed for the first is forgotten.
+    // The second stream starts with full credit.
     for (let streams = 1; streams <= 2; streams++) {
       await world.until(() => events.filter((event) => event === 'active 2').length === streams);
       [bulkBytes, rounds, sendFailures] = [0, 0, 0];
@@ -343,7 +343,7 @@ test('heartbeats overtake 16 MiB of bulk that wait', async () => {
   beat();
   await world.until(() => appends === count && overtook.length === sentAfter.length);
   expect(overtook).toHaveLength(1 + count / 4);
-  // Ahead of a heartbeat is only what had left already.
+  // Only data that was already sent is ahead of a heartbeat.
   expect(Math.max(...overtook)).toBeLessThanOrEqual(windowMax);
   expect(sendFailures).toBe(0);
   const order = inbox.messages.flatMap((message) => ('prevIndex' in message ? [message.prevIndex] : []));
@@ -458,7 +458,7 @@ describe('a snapshot', () => {
     await world.until(() => {
       const isHeld = produced === snapshot.produced;
       produced = snapshot.produced;
-      // The clock is moved only while nothing moves otherwise.
+      // The clock advances only while the transfer is stalled.
       if (isHeld) clock.advance(SNAPSHOT_STALLED_MS_MAX);
       return snapshot.closed > 0;
     });
@@ -533,7 +533,7 @@ describe('fetching the member list', () => {
       /no member told .*ECONNREFUSED.*nonsense: /,
     );
     await expect(fetchMembers([], channelOpener(world.clock))).rejects.toThrow('there was none to ask');
-    // All at once: who does not respond is left out.
+    // Concurrently: members that do not respond are left out.
     const all = [url(dead), 'nonsense', url(port), url(port)];
     expect(await fetchMembersFromAny(all, channelOpener(world.clock))).toHaveLength(2);
   });

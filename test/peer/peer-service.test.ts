@@ -55,7 +55,7 @@ function open(method: 'messages' | 'snapshot'): RawStream {
 
 const logged = (): string[] => logger.entries.map(({ message }) => message);
 
-/** A member in order is still listened to. */
+/** A valid member is still accepted. */
 async function expectServing(): Promise<void> {
   const before = inbox.messages.length;
   const stream = open('messages');
@@ -174,7 +174,7 @@ describe('a stream of messages', () => {
   });
 });
 
-/** A snapshot of nothing. */
+/** An empty snapshot. */
 const whole = (): RawStream =>
   open('snapshot')
     .write(FIRST_CHUNK)

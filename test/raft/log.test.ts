@@ -5,7 +5,7 @@ import { Log } from '../../src/raft/log.ts';
 
 const entry = (index: number, term: number): Entry => ({ kind: 'normal', index, term, data: new Uint8Array(0) });
 
-/** A log as a plain list, and a disk as another: what Log says must be what can be seen in them. */
+/** A log as a plain list, and a disk as another: Log must agree with them. */
 class Twin {
   entries: Entry[] = [];
   /** The first entry's index - 1. */

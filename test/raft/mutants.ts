@@ -56,7 +56,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     42,
-    'ask-before-persist',
+    'request-before-persist',
     'a candidate requests votes before its term, vote and log are on disk',
     'election.ts',
     "state.sendOncePersisted(id, { kind: 'requestVote', lastIndex",

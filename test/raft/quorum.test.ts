@@ -15,7 +15,7 @@ const at =
   (id: MemberId) =>
     values[IDS.indexOf(id)] as T;
 
-/** Every subset of the members: the twin tries them all instead of thinking. */
+/** Every subset of the members: the twin tries them all. */
 const SUBSETS = Array.from({ length: 2 ** IDS.length }, (_, bits) => IDS.filter((_, i) => (bits >> i) % 2 === 1));
 
 /** Whether these members can decide alone. */

@@ -6,8 +6,7 @@ const FOLDER = new URL('./testdata/', import.meta.url);
 const REWRITE = process.env['RAFT_REWRITE'] === '1';
 
 /**
- * RAFT_REWRITE=1 writes down what came of the commands instead of comparing. Read every line of the difference before
- * you believe it.
+ * RAFT_REWRITE=1 rewrites the expected output instead of comparing. Review the whole diff afterwards.
  */
 test.each(readdirSync(FOLDER).sort())('%s', (name) => {
   const path = new URL(name, FOLDER);

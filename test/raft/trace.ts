@@ -269,7 +269,7 @@ function changeOf(word: string): raft.MemberChange {
   return { kind: present(kinds[word.charAt(0)], `the kind of change ${word}`), id: word.slice(1) };
 }
 
-/** The document with everything that came of its commands put in place of what was there. */
+/** The document with the actual output of its commands. */
 export function replayed(document: string, code: RaftCode = raft): string {
   const trace = new Trace(code);
   const lines: string[] = [];

@@ -1,7 +1,7 @@
 /**
  * A random walk through everything that can happen to a cluster: messages late, lost, twice and out of order, slow
- * disks, slow appliers, crashes, cut links, changes of membership, transfers, reads, compactions. RaftChecker looks
- * after each step. In the end everything is healed, and the cluster has to get on: one more proposal must reach every
+ * disks, slow appliers, crashes, cut links, changes of membership, transfers, reads, compactions. RaftChecker checks
+ * each step. In the end everything is healed, and the cluster must make progress: one more proposal must reach every
  * member.
  *
  * A seed decides everything, the mix of events too: one walk is mostly crashes, the next mostly membership.
@@ -40,7 +40,7 @@ type Action = keyof typeof WEIGHTS;
 const IDS = ['1', '2', '3', '4', '5', '6', '7'] as const;
 /** More messages than that are not kept on their way; the oldest are lost. */
 const NETWORK_MAX = 150;
-/** Rounds in which a healed cluster must be of one mind. */
+/** Rounds in which a healed cluster must converge. */
 const HEALING_ROUNDS_MAX = 600;
 
 const PROPOSAL_ROUNDS = 50;
@@ -123,8 +123,7 @@ class Walk {
   }
 
   /**
-   * Cuts off one member, half of the time a leader: what a leader believes while others elect the next is where
-   * mistakes show.
+   * Partitions one member, half of the time a leader: most bugs show while an old leader and a new one coexist.
    */
   #isolate(): void {
     const leader = this.#cluster.up.find(({ running }) => running.isLeader)?.id;
@@ -283,7 +282,7 @@ class Walk {
   }
 }
 
-/** Walks `steps` steps from `seed`. Throws at the first thing that must not be. */
+/** Walks `steps` steps from `seed`. Throws at the first violation. */
 export function walk(code: RaftCode, seed: number, steps: number): WalkResult {
   return new Walk(code, seed).run(steps);
 }

@@ -56,7 +56,7 @@ class FakeCall implements CallContext {
   }
 }
 
-/** A call that is bound to the leader, what its handler sees of it, and what its client has heard. */
+/** A call that is bound to the leader, what its handler sees of it, and what its client has received. */
 class Fake extends FakeCall {
   readonly statuses: (CallStatus | undefined)[] = [];
   readonly seen: CallContext;

@@ -244,7 +244,7 @@ test('a lost permission also ends keepalives on an open stream', async () => {
   const { member, settle, stream } = withPeople(tokenOf('bob'));
   stream.send(7);
   await settle();
-  // The end of his token is not the end of what he began.
+  // His open stream outlives his token.
   member.authTracker.tokens.forgetAll();
   stream.send(7);
   await settle();

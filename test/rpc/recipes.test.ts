@@ -53,7 +53,7 @@ afterEach(() => {
   member.watchable.stop();
 });
 
-/** A call in flight: what came of it, if anything yet. */
+/** A call in flight: its response or error, once it has one. */
 interface Waiting<T> {
   readonly call: FakeCall;
   response?: T;

@@ -82,7 +82,7 @@ async function send(
 ): Promise<unknown> {
   const method = methods.get(name);
   if (method?.kind !== 'unary') throw new Error(`${name} is not unary`);
-  // A handler may throw or reject: for the caller it is one.
+  // A handler may throw or reject: the caller sees no difference.
   const response = await (async () => method.handler(requestClass.encode(request).finish(), context))();
   return responseClass.decode(joined(await collected(response))).toJSON();
 }
@@ -224,7 +224,7 @@ test.each<[string, object, string[]]>([
   ['reads, all serializably', { success: [serializable], failure: [serializable] }, ['readTxn']],
   ['reads within, all serializably', { success: [{ request_txn: { success: [serializable] } }] }, ['readTxn']],
   ['only compares', { compare: [{ key }] }, ['readIndex', 'readTxn']],
-])('a transaction that %s takes the right way', async (_, request, calls) => {
+])('a transaction that %s is routed correctly', async (_, request, calls) => {
   const it = setup();
   it.member.outcome = applied({ kind: 'txn', succeeded: true, results: [], revision: 8 });
   await send(it, `${KV}Txn`, TXN, request);

@@ -1,4 +1,4 @@
-/** A port that speaks TLS, as clients of all kinds find it. */
+/** A port that speaks TLS, with clients of all kinds. */
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -207,7 +207,7 @@ describe('a client must show a certificate', () => {
   });
 });
 
-describe('who does not speak TLS', () => {
+describe('a client without TLS', () => {
   test('gets a response if it speaks HTTP, and is disconnected otherwise', async () => {
     await using port = await serve();
     const other = await dial(port.port);

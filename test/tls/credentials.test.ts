@@ -1,4 +1,4 @@
-/** Files that change under a running port, and files that are no good. */
+/** Files that change under a running port, and invalid files. */
 
 import { once } from 'node:events';
 import fs, { rmSync, symlinkSync } from 'node:fs';

@@ -33,7 +33,7 @@ test('a certificate is made for its hosts, and used until it expires or is corru
     expect(readFileSync(first.certPath, 'utf8')).toBe(ca);
     expect((await selfSigned({ ...options, wall: now + 2 * YEAR_MS + 60_000 })).isNew).toBe(true);
     expect(readFileSync(first.certPath, 'utf8')).not.toBe(ca);
-    // As a crash between the two leaves it.
+    // The state after a crash between writing the key and the certificate.
     writeFileSync(first.certPath, ca);
     expect((await selfSigned(options)).isNew).toBe(true);
     writeFileSync(first.keyPath, '');

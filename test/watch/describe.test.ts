@@ -8,7 +8,7 @@ import { FiniteClock } from './finite-clock.ts';
 /** At revision 6. */
 const history = new FakeHistory();
 for (let i = 0; i < 5; i++) history.apply([{ type: 'put', key: 'k', value: 'v' }]);
-/** Nobody catches up by himself before a second has passed. */
+/** No watcher catches up before a second has passed. */
 const clock = new FiniteClock(1000);
 clock.advance(1);
 const store = new WatchableStore(history, clock);

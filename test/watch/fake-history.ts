@@ -1,4 +1,4 @@
-/** A History in memory for tests: all revisions in a list, and a strict eye on who reads what compaction has taken. */
+/** A History in memory for tests: all revisions in a list. Reading compacted history is an error. */
 
 import { assert, type Bytes, bytesOf, keyOf, present } from '../../src/base/index.ts';
 import { decodeKeyValue, type Event, encodeKeyValue, type History, type PinnedRevision } from '../../src/mvcc/index.ts';

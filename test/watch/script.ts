@@ -61,7 +61,7 @@ export class Story {
     this.#store.start();
   }
 
-  /** Carries out a command. Returns what came of it. */
+  /** Runs a command. Returns its output. */
   run(line: string): string[] {
     this.#lines = [];
     const [command = '', ...words] = line.trim().split(/\s+/);
@@ -118,7 +118,7 @@ export class Story {
     const value = 'x'.repeat(bytes);
     for (let i = 0; i < count; i++) {
       this.#apply([{ type: 'put', key, value }]);
-      // Else those who read would be taken for those who do not.
+      // Otherwise streams that read would look like blocked ones.
       if (i % 64 === 63) this.#read();
     }
   }

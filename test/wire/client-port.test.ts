@@ -1,4 +1,4 @@
-/** The client port as a whole: both protocols on one socket, and those who speak neither. */
+/** The client port as a whole: both protocols on one socket, and clients that speak neither. */
 
 import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
@@ -84,7 +84,7 @@ test.each(WIRES)('gRPC by %s and HTTP/1 on one port', async (wire) => {
   const response = await fetch(`http://127.0.0.1:${port}/hello?who=me`);
   expect([response.status, await response.text()]).toEqual([200, 'GET me']);
   expect(response.headers.get('access-control-allow-origin')).toBe('*');
-  // The same connection again, and again something.
+  // A second request on the same connection.
   const again = await fetch(`http://127.0.0.1:${port}/hello`, { method: 'POST', body: 'a body that nobody reads' });
   expect(await again.text()).toBe('POST nobody');
 });
@@ -180,7 +180,7 @@ test('a failing handler gives status 500, and is reported', async () => {
 
 test('the memory of unread responses is bounded for all clients together', async () => {
   const clients = 8;
-  // More than the system takes off our hands.
+  // More than the socket buffers hold.
   const large = 'x'.repeat(20_000_000);
   const all = signal();
   let requests = 0;
@@ -253,7 +253,7 @@ test('connections beyond the limit are disconnected and reported', async () => {
   expect(rejected).toHaveLength(1);
 });
 
-test('closing finishes running requests and cuts off idle connections', async () => {
+test('closing finishes running requests and closes idle connections', async () => {
   const arrived = signal();
   const slow = signal<HttpResponse>();
   const routes: HttpRoutes = new Map<string, HttpHandler>([

@@ -1,6 +1,5 @@
 /**
- * No method without a rule, and no rule that does not hold: each method is called by nobody, by somebody who may do
- * nothing, and by root.
+ * Every method has a rule and enforces it. Each is called without a user, by a user without permissions, and by root.
  */
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -34,7 +33,7 @@ const leader = { name: key, key, rev: 1, lease: 7 };
 
 /**
  * Requests that are rejected without permissions, for methods whose rule depends on the request. Each is about a key, a
- * user or a role that the caller has no right to.
+ * user or a role that the caller has no permission for.
  */
 const REQUESTS: Readonly<Record<string, { finish(): Uint8Array }>> = {
   '/etcdserverpb.KV/Range': pb.RangeRequest.encode({ key }),
@@ -225,7 +224,7 @@ test('root may call methods whose rule depends on the request', async () => {
 
 const LATER = 'bobxxxxxxxxxxxxx.1000000';
 
-test.each([tokenOf('bob'), LATER])('what a bidirectional stream comes to is passed on: %s', async (token) => {
+test.each([tokenOf('bob'), LATER])('the result of a bidirectional stream is passed on: %s', async (token) => {
   const { auth, authTracker, clock } = member;
   // Here the token is known only once this member has caught up.
   const readIndex = async (): Promise<void> => authTracker.tokens.assign(LATER, 'bob');

@@ -1,4 +1,4 @@
-/** Tokens and passwords: what is taken for what it says it is, and what is not. */
+/** Tokens and passwords: which are accepted, and which are rejected. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { SignJWT, UnsecuredJWT } from 'jose';
@@ -69,7 +69,7 @@ describe('JWT', () => {
       { ...rsa, publicKey: pem(generateKeyPairSync('rsa', { modulusLength: 2048 })).publicKey },
       'is not that of the private key',
     ],
-  ])('%s would let nobody in, and is found before that', async (_, method, keys, problem) => {
+  ])('%s would reject every token, and fails the check at the start', async (_, method, keys, problem) => {
     await expect((async () => await tokens(method, keys).check())()).rejects.toThrow(problem);
   });
 

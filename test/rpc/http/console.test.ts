@@ -104,7 +104,7 @@ function storeOf(keys: readonly Key[]): Store {
   return store;
 }
 
-test('a level of the tree has each folder and key once, page by page, with one look for each', async () => {
+test('a level of the tree has each folder and key once, page by page, with one lookup for each', async () => {
   const key = fc.string({ unit: fc.constantFrom('/', 'a', 'b', '\xff', '0'), minLength: 1, maxLength: 6 });
   await fc.assert(
     fc.asyncProperty(
@@ -170,7 +170,7 @@ test('a page of a search ends after a while, and others run meanwhile', async ()
   expect([children.length, next.length, looks, clock.delays.length]).toEqual([0, 1601, 800, 99]);
 });
 
-test('others run between the looks for a level of the tree', async () => {
+test('others run between the lookups for a level of the tree', async () => {
   const clock = new SteppedClock();
   let looks = 0;
   const firstOf = ({ key }: KeyRange): Promise<readonly FoundKey[]> => {

@@ -1,4 +1,4 @@
-/** A client's conversation with a served watch stream, over a wire whose every push-back is decided by the test. */
+/** A client's conversation with a served watch stream, over a wire whose backpressure the test controls. */
 
 import { assert, type Bytes, keyOf, SeededPrng } from '../../../src/base/index.ts';
 import { collected, isStreamed, joined, lengthOf } from '../../../src/codec/index.ts';

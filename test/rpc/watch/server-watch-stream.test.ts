@@ -350,7 +350,7 @@ test('a half-closed call ends when its client has read everything', async () => 
 });
 
 test.each(['cancel', 'end'] as const)(
-  'over by the client or by the wire (%s): everything goes, whatever was in flight',
+  'ended by the client or by the wire (%s): everything is released, whatever was in flight',
   async (over) => {
     const talk = new Conversation(UNCOALESCED);
     talk.create({ key: 'a', progress_notify: true });

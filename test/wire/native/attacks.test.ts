@@ -1,5 +1,5 @@
 /**
- * Clients that mean harm, or might as well. Each is cut, or held within its limit; another client is served meanwhile,
+ * Malicious or broken clients. Each is disconnected or held within its limit; another client is served meanwhile,
  * and what the attacker costs in memory is bounded.
  */
 

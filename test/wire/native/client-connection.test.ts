@@ -1,4 +1,4 @@
-/** The client's end of HTTP/2: beside both servers, and with servers that say what no server should. */
+/** The client's end of HTTP/2: beside both servers, and with servers that break the protocol. */
 
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -335,7 +335,7 @@ describe('silence', () => {
       open(await scripted(Buffer.concat([greeting, data(grpcMessage(bytes('x')))])), clock),
     );
     while (messages.length === 0) await new Promise(setImmediate);
-    // The first interval has heard something.
+    // Data arrived during the first interval.
     clock.advance(INTERVAL_MS);
     clock.advance(INTERVAL_MS);
     clock.advance(TIMEOUT_MS);

@@ -1,4 +1,4 @@
-/** Real clients of other makes, where they are installed: they get the responses that they expect. */
+/** Third-party clients, where they are installed: they get the responses that they expect. */
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** Honest clients that do or want very much of something in one moment: none of them is taken for an attacker. */
+/** Bursts from well-behaved clients: none of them is mistaken for an attack. */
 
 import { once } from 'node:events';
 import { connect } from 'node:http2';
@@ -17,7 +17,7 @@ const fixture = new WireFixture((options) => new NativeServer(options));
 
 afterEach(() => fixture.end());
 
-/** More than anybody may do in a second who means harm. */
+/** More than the rate limits allow in a second. */
 const MANY: number = 2 * limits.RESETS_PER_SECOND_MAX;
 const CLIENTS = 200;
 const IDS: readonly number[] = Array.from({ length: MANY }, (_, index) => 2 * index + 1);

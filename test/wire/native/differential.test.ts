@@ -1,6 +1,6 @@
 /**
- * The two servers behind the wire port, side by side: the same conversations, from a seed, with a client of another
- * make (node:http2), and the same responses: status of HTTP and of gRPC, message, messages, and what the handlers saw.
+ * The two servers behind the wire port, side by side: the same conversations, from a seed, with a third-party client
+ * (node:http2), and the same responses: status of HTTP and of gRPC, message, messages, and what the handlers saw.
  */
 
 import * as http2 from 'node:http2';
@@ -97,7 +97,7 @@ function hold(session: http2.ClientHttp2Session, { headers, body }: Conversation
       resolve({
         http: first[':status'],
         grpc: String(end['grpc-status'] ?? ''),
-        // grpc-js says OK where we say nothing: both are nothing to a client.
+        // grpc-js sends the message OK where we send none. Clients treat both alike.
         message: decodeURIComponent(String(end['grpc-message'] ?? '')).replace(/^OK$/, ''),
         // The part after the plus is up to the client.
         contentType: first['content-type']?.replace('+proto', ''),

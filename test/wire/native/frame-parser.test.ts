@@ -1,4 +1,4 @@
-/** Frames: the same ones, however the bytes are cut; and what is none. */
+/** The parser finds the same frames however the bytes are split, and rejects invalid ones. */
 
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -13,7 +13,7 @@ interface Seen {
   readonly payload: string;
 }
 
-/** Writes down what it hears, DATA as if it had come in one. */
+/** Records the frames, with the content of each DATA frame joined. */
 class Notes implements FrameSink {
   readonly seen: Seen[] = [];
   readonly declared: number[] = [];

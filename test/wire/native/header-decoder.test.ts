@@ -1,4 +1,4 @@
-/** HPACK: the examples of RFC 7541, what a peer of another make encodes, and blocks that are none. */
+/** HPACK: the examples of RFC 7541, blocks of another encoder, and invalid blocks. */
 
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

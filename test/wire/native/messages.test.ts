@@ -1,4 +1,4 @@
-/** Messages of gRPC on their way in and out: the same ones, however they are cut. */
+/** gRPC messages are read and sent unchanged, however they are split. */
 
 import { PassThrough } from 'node:stream';
 import * as fc from 'fast-check';
