@@ -1,10 +1,14 @@
 /** --auto-rejoin and --auto-promote-learners with real processes. The simulation has the races. */
 
 import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, test } from 'vitest';
 import type { LocalCluster, Member } from '../../cluster/local/index.ts';
-import { clientEndpointOf } from '../../cluster/local/layout.ts';
+import { clientEndpointOf, peerUrlOf } from '../../cluster/local/layout.ts';
 import { type Client, connect, textOf } from '../../src/client/index.ts';
+import { RealClock } from '../../src/clock/index.ts';
+import { fetchMembers } from '../../src/peer/fetch-members.ts';
+import { ClientConnection } from '../../src/wire/index.ts';
 import { putUntilTaken, QUICK_ELECTIONS, rolesIn, startCluster } from '../support/test-cluster.ts';
 
 const FLAGS = [...QUICK_ELECTIONS, '--auto-rejoin'];
@@ -61,6 +65,33 @@ test('a member with an empty directory rejoins, with TLS and auth on', async () 
   await expectRejoin(client, lost, () => wipe(lost));
   await using own = clientOf(cluster, [lost], { credentials: ROOT });
   expect((await own.get('key')).kvs.map(({ value }) => textOf(value))).toEqual(['acknowledged']);
+});
+
+test('a rejoin request is accepted only with a certificate that the peer port trusts', async () => {
+  await using cluster = await startCluster({ flags: FLAGS, secure: true });
+  const [leader, , lost] = await rolesIn(cluster);
+  await using client = clientOf(cluster, [leader]);
+  await expect.poll(() => voterId(client, lost)).toBeDefined();
+  const id = await voterId(client, lost);
+  await lost.kill();
+  const request = { name: lost.name, peerUrls: [peerUrlOf(lost.addresses)], loss: 'empty', formerId: 0n } as const;
+  const verdict = async (tls: ConnectionOptions): Promise<string | undefined> => {
+    const open = (): ClientConnection =>
+      new ClientConnection({
+        socket: connectTls({ ...leader.addresses.peerListen, ...tls, ALPNProtocols: ['h2'] }),
+        scheme: 'https',
+        authority: 'peer',
+        clock: new RealClock(),
+        responseBytesMax: 1 << 20,
+        keepaliveIntervalMs: 60_000,
+        keepaliveTimeoutMs: 60_000,
+      });
+    return (await fetchMembers([peerUrlOf(leader.addresses)], open, request)).verdict?.kind;
+  };
+  const { ca, cert, key } = cluster.tls ?? {};
+  await expect(verdict({ ca })).rejects.toThrow(peerUrlOf(leader.addresses));
+  expect(await voterId(client, lost)).toBe(id);
+  await expect.poll(() => verdict({ ca, cert, key })).toBe('join');
 });
 
 test('a corrupt log and outdated copies are moved aside, and a removed member stays removed', async () => {

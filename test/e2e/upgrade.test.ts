@@ -6,12 +6,14 @@
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { settleAndCheck } from '../../cluster/chaos/checks.ts';
-import { commandOf } from '../../cluster/process/index.ts';
+import { commandOf, ServerProcess } from '../../cluster/process/index.ts';
 import { Workload } from '../../cluster/workload/index.ts';
-import { connect } from '../../src/client/index.ts';
+import { connect, put } from '../../src/client/index.ts';
 import { etcdserverpb } from '../../src/gen/etcd.js';
 import { BUILD_WITHIN_MS } from '../support/build-cache.ts';
+import { takePorts } from '../support/ports.ts';
 import { releaseCommand } from '../support/release-builds.ts';
+import { withTemporaryDirectory } from '../support/temporary-directory.ts';
 import { putUntilTaken, startCluster, type TestCluster } from '../support/test-cluster.ts';
 import { hasTools } from '../support/tools.ts';
 
@@ -80,6 +82,40 @@ test.skipIf(!hasTools('git', 'npm'))(
     } finally {
       workload.close();
     }
+  },
+  BUILD_WITHIN_MS,
+);
+
+test.skipIf(!hasTools('git', 'npm'))(
+  'a directory in which a large delete makes 0.2.0 run out of memory at every start opens',
+  async () => {
+    const [, released] = await releaseCommand('0.2.0');
+    const clientPort = takePorts(2);
+    await using client = connect({ endpoints: [`127.0.0.1:${clientPort}`], deadlineMs: 60_000 });
+    await withTemporaryDirectory(async (dataDir) => {
+      const peer = `--listen-peer-urls=http://127.0.0.1:${clientPort + 1}`;
+      const start = (main: string): Promise<ServerProcess> =>
+        ServerProcess.start({
+          command: [process.execPath, '--max-old-space-size=40', main, peer],
+          dataDir,
+          clientPort,
+        });
+      const old = await start(released);
+      await client.put('kept', '');
+      for (let first = 0; first < 300_000; first += 500) {
+        const puts = (from: number) => Array.from({ length: 125 }, (_, i) => put(`k/${first + from + i}`, ''));
+        await Promise.all([0, 125, 250, 375].map((from) => client.txn({ success: puts(from) })));
+      }
+      await expect(client.del('k/', { prefix: true })).rejects.toThrow(/./);
+      await old.exited;
+      expect(old.output).toContain('heap out of memory');
+      const upgraded = await start(CURRENT.MAIN);
+      try {
+        await expect.poll(async () => (await client.get('k', { prefix: true, countOnly: true })).count).toBe(1);
+      } finally {
+        await upgraded.kill();
+      }
+    });
   },
   BUILD_WITHIN_MS,
 );
