@@ -54,7 +54,8 @@ test.concurrent('callers have their permissions of the upstream, also after thes
   await using nobody = connect({ endpoints: through });
   expect(await rejectionOf(nobody.get('/other', { serializable: true }))).toBe('userEmpty');
   expect(await rejectionOf(nobody.put('/other', ''))).toBe('userEmpty');
-  expect(await rejectionOf(nobody.status())).toBe('userEmpty');
+  // Before 3.6, etcd serves Status without a token.
+  expect(await rejectionOf(nobody.status())).toBe(await rejectionOf(anybody.status()));
 
   await using alice = connect({ endpoints: through, credentials: ALICE });
   expect((await alice.get('/app/a', { serializable: true })).kvs).toHaveLength(1);
