@@ -54,7 +54,7 @@ async function main(): Promise<number> {
 }
 
 async function run(argv: readonly string[], program: Runtime): Promise<number> {
-  const [command, ...rest] = argv;
+  const [command = '', ...rest] = argv;
   switch (command) {
     case 'snapshot':
       return (await import('./snapshot/snapshot-command.ts')).snapshotProgram(rest, IO);
