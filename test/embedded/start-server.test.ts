@@ -33,7 +33,9 @@ test('several servers at a time are independent, and leave nothing behind', asyn
   expect(servers.map(({ dataDir }) => existsSync(dataDir))).toEqual([false, false, false]);
 });
 
-test.skipIf(process.platform !== 'linux')('closed servers do not accumulate descriptors of /proc', async () => {
+const hasProc = (): boolean => existsSync('/proc/self/fd');
+
+test.skipIf(!hasProc())('closed servers do not accumulate descriptors of /proc', async () => {
   for (let i = 0; i < 2; i++) await (await startServer()).close();
   const open = readdirSync('/proc/self/fd').map((name) => `/proc/self/fd/${name}`);
   const schedstats = open.filter((path) => existsSync(path) && readlinkSync(path).endsWith('/schedstat'));
