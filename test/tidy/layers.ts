@@ -67,6 +67,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'node-forge': ['tls'],
   pino: ['ops'],
   preact: ['console'],
+  'prom-client': ['ops'],
   protobufjs: ['gen', 'codec', 'rpc', 'client'],
   uplot: ['console'],
   vite: ['console'],

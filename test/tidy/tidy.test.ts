@@ -58,7 +58,7 @@ const FORBIDDEN = [
   ['src/node/node.ts', "import { odd } from '../odd/index.ts';", 'no layer for odd'],
   ['src/watch/tree.ts', "import { strict } from 'node:assert';", 'watch is pure and must not import node:assert'],
   ['src/machine/machine.ts', "import pb from 'protobufjs';", 'machine is pure and must not import protobufjs'],
-  ['src/rpc/metrics.ts', "import { pino } from 'pino';", 'pino is for ops, not for rpc'],
+  ['src/rpc/metrics.ts', "import { Counter } from 'prom-client';", 'prom-client is for ops, not for rpc'],
   ['src/rpc/metrics.ts', "import 'leftpad';", 'leftpad has no place in the table of packages'],
 ] as const;
 

@@ -1,10 +1,15 @@
 /**
- * Holds metrics and renders them in Prometheus's text format.
+ * Wraps the metrics library. No other file knows it. (prom-client 15.1.3 is the last version under that name; its
+ * successor @prometheus-io/client needs Node 22.)
  *
  * There are two kinds of metric. A number that another part keeps is read at each scrape and costs nothing in between.
- * A distribution is observed as it happens (histogram.ts).
+ * A distribution is observed as it happens, without the library (histogram.ts).
+ *
+ * The library is loaded at the first scrape, and only the files of it that are used. All 88 would block the event loop
+ * for 50 ms.
  */
 
+import type { Registry } from 'prom-client';
 import { REAL_CLOCK } from '../../clock/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 import { Histogram } from './histogram.ts';
@@ -12,7 +17,8 @@ import { Histogram } from './histogram.ts';
 /** Label values, in the order of the metric's label names, and the value. */
 export type Sample = readonly [labels: readonly string[], value: number];
 
-type MetricType = 'counter' | 'gauge';
+/** Reads a metric's numbers, now or soon. */
+type ReadSamples = () => Iterable<Sample> | Promise<Iterable<Sample>>;
 
 export interface Family {
   readonly name: string;
@@ -28,28 +34,40 @@ export interface CounterSeries {
   readonly read: () => number;
 }
 
+interface Library extends Pick<typeof import('prom-client'), 'Counter' | 'Gauge'> {
+  readonly registry: Registry;
+}
+
 export class MetricRegistry {
   /** Each renders one metric, in the order of the text. */
-  readonly #families: (() => string | Promise<string>)[] = [];
+  readonly #families: ((library: Library) => string | Promise<string>)[] = [];
+  #library: Promise<Library> | undefined;
 
   /** The content type of render()'s text. */
   readonly contentType: string = 'text/plain; version=0.0.4; charset=utf-8';
 
   /** A number that is read at each scrape. */
-  reading(type: MetricType, family: Family, read: () => number | Promise<number>): void {
-    this.#families.push(async () => `${headOf(family, type)}\n${family.name} ${await read()}`);
-  }
-
-  /** Numbers with labels, read at each scrape. Of two samples with the same labels, the last one counts. */
-  readings(type: MetricType, family: Family, labelNames: readonly string[], read: () => readonly Sample[]): void {
-    this.#families.push(() => {
-      const series = new Map(read().map(([values, value]) => [printed(labelled(labelNames, values)), value]));
-      const lines = Array.from(series, ([labels, value]) => `${family.name}{${labels}} ${value}`);
-      return [headOf(family, type), ...lines].join('\n');
+  reading(type: 'counter' | 'gauge', family: Family, read: () => number | Promise<number>): void {
+    this.readings(type, family, [], () => {
+      const value = read();
+      return value instanceof Promise ? value.then((later) => [[[], later]]) : [[[], value]];
     });
   }
 
-  /** Counters whose label sets are known from the start. gRPC has a thousand, so their labels are printed only once. */
+  /** Numbers with labels, read at each scrape. */
+  readings(type: 'counter' | 'gauge', family: Family, labelNames: readonly string[], read: ReadSamples): void {
+    let isMade = false;
+    this.#families.push((library) => {
+      if (!isMade) makeMetric(library, type, { ...family, labelNames: [...labelNames] }, read);
+      isMade = true;
+      return library.registry.getSingleMetricAsString(family.name);
+    });
+  }
+
+  /**
+   * Counters whose label sets are known from the start. The gRPC table has a thousand of them. The library would take
+   * 10 ms to print it; with labels that were printed before, it takes a fraction of one.
+   */
   table(family: Family, rows: readonly CounterSeries[]): void {
     const head = headOf(family, 'counter');
     const lines = rows.map(({ labels, read }) => ({ start: `\n${family.name}{${printed(labels)}} `, read }));
@@ -89,14 +107,57 @@ export class MetricRegistry {
 
   /** All metrics in Prometheus's text format, made in slices. */
   async render(): Promise<string> {
+    this.#library ??= loadLibrary();
+    const library = await this.#library;
     const parts: string[] = [];
     const slices = new Slices(REAL_CLOCK);
     for (const family of this.#families) {
-      parts.push(await family());
+      parts.push(await family(library));
       if (slices.isOver) await slices.next();
     }
     return `${parts.join('\n')}\n`;
   }
+}
+
+async function loadLibrary(): Promise<Library> {
+  type Package = typeof import('prom-client');
+  const load = async <Name extends keyof Package>(name: Name): Promise<Package[Name]> => {
+    const module: unknown = await import(`prom-client/lib/${name.toLowerCase()}.js`);
+    return (module as { readonly default: Package[Name] }).default;
+  };
+  const registry = new (await load('Registry'))();
+  return { Counter: await load('Counter'), Gauge: await load('Gauge'), registry };
+}
+
+/** A metric of the library that reads its numbers at each scrape. */
+function makeMetric(
+  { Counter, Gauge, registry }: Library,
+  type: 'counter' | 'gauge',
+  options: Family & { readonly labelNames: string[] },
+  read: ReadSamples,
+): void {
+  const { labelNames } = options;
+  if (type === 'gauge') {
+    const gauge = new Gauge({
+      ...options,
+      registers: [registry],
+      collect: async () => {
+        const samples = await read();
+        gauge.reset();
+        for (const [values, value] of samples) gauge.set(labelled(labelNames, values), value);
+      },
+    });
+    return;
+  }
+  const counter = new Counter({
+    ...options,
+    registers: [registry],
+    collect: async () => {
+      const samples = await read();
+      counter.reset();
+      for (const [values, value] of samples) counter.inc(labelled(labelNames, values), value);
+    },
+  });
 }
 
 function labelled(names: readonly string[], values: readonly string[]): Record<string, string> {
@@ -110,7 +171,7 @@ function printed(labels: Readonly<Record<string, string>>): string {
     .join(',');
 }
 
-function headOf({ name, help }: Family, type: MetricType | 'histogram'): string {
+function headOf({ name, help }: Family, type: 'counter' | 'histogram'): string {
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}`;
 }
 
