@@ -147,8 +147,9 @@ export class DiskLoss {
     }
     // An id whose name is committed is never handed out again. Only then can its old disk safely return.
     const isKnown = this.#hosts.some(({ member }) => member.knowsName(host.member.id));
+    const canReturn = isKnown && !host.member.isCorrupt;
     const old = host.removeDisk();
-    const aftermath = isKnown && below(prng, 2) === 0 ? pick(prng, RETURNS) : pick(prng, AFTERMATHS);
+    const aftermath = canReturn && below(prng, 2) === 0 ? pick(prng, RETURNS) : pick(prng, AFTERMATHS);
     around.trace.note(`${host.name}: ${aftermath}`);
     const runsElsewhere = aftermath === 'oldRunsElsewhere' ? old : undefined;
     if (runsElsewhere !== undefined && below(prng, 3) > 0) {
