@@ -87,7 +87,7 @@ async function begin(mutant: string): Promise<ChildProcess> {
   const execArgv = ['--import', 'tsx', `--max-old-space-size=${MEMORY_MB_MAX}`];
   const worker = fork(WORKER, [mutant], { execArgv, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
   const response = await said(worker, LOADING_MS_MAX);
-  if (response !== LOADED) throw new Error(typeof response === 'string' ? response : 'a report that nobody asked for');
+  if (response !== LOADED) throw new Error(typeof response === 'string' ? response : 'an unexpected report');
   return worker;
 }
 
@@ -108,12 +108,12 @@ async function said(worker: ChildProcess, msMax: number): Promise<Report | strin
   const timer = setTimeout(() => over.abort(), msMax);
   worker.stderr?.on('data', listen);
   try {
-    const answered = once(worker, 'message', { signal }).then(([message]) => message as Report | typeof LOADED);
+    const responded = once(worker, 'message', { signal }).then(([message]) => message as Report | typeof LOADED);
     const died = once(worker, 'exit', { signal }).then(() => `the process died: ${errors}`);
     // Whichever is not first is given up.
     died.catch(() => undefined);
-    answered.catch(() => undefined);
-    return await Promise.race([answered, died]);
+    responded.catch(() => undefined);
+    return await Promise.race([responded, died]);
   } catch (error) {
     if (signal.aborted) return `not over after ${msMax} ms`;
     throw error;

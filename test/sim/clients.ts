@@ -59,7 +59,7 @@ export class Clients {
   readonly #options: ClientsOptions;
   readonly #writes: Written[] = [];
   #acknowledged: Mark = { index: 0, revision: 1 };
-  /** Reads in flight, by the life that was asked. */
+  /** Reads in flight, by the process that received them. */
   readonly #reads = new Map<ProcessLife, number>();
   /** Responses that have come in this step. */
   #responses: (() => void)[] = [];
@@ -135,7 +135,7 @@ export class Clients {
       if (effect === undefined) continue;
       ensure(
         effect.index > after.index && effect.revision >= after.revision,
-        () => `${what()} is at ${effect.index}, before ${after.index}, which was over when it was asked for`,
+        () => `${what()} is at ${effect.index}, before ${after.index}, which had completed before it was sent`,
       );
     }
   }
@@ -162,10 +162,10 @@ export class Clients {
     if (!outcome.ok) return;
     const { result } = outcome;
     if (result.kind === 'alarm' || result.kind === 'range') return;
-    ensure(result.kind === request.kind, () => `a ${request.kind} is answered as a ${result.kind}`);
+    ensure(result.kind === request.kind, () => `a ${request.kind} got the response of a ${result.kind}`);
     ensure(
       result.revision === effect.revision,
-      () => `request ${number} is told revision ${result.revision}, and made ${effect.revision}`,
+      () => `request ${number} returned revision ${result.revision}, but wrote ${effect.revision}`,
     );
     if (result.kind === 'deleteRange') {
       ensure(result.deleted === effect.deleted, () => `${result.deleted} deleted, not ${effect.deleted}`);
@@ -328,7 +328,7 @@ export function describeKeyValue({ key, value, create, mod, version }: KeyValue)
 function requestError(error: unknown): { readonly code: ErrorCode; readonly definite: boolean } {
   ensure(
     error instanceof Error && error.name === 'RequestError',
-    () => `a client was told ${error instanceof Error ? error.stack : String(error)}`,
+    () => `a client received ${error instanceof Error ? error.stack : String(error)}`,
   );
   return error as Error & { code: ErrorCode; definite: boolean };
 }

@@ -121,7 +121,7 @@ export class History {
     return this.#byRequest.get(request);
   }
 
-  /** The events of revisions from `revision` on, the oldest first, as a place to read from. */
+  /** The events of revisions from `revision` on, the oldest first, as a cursor. */
   offsetOf(revision: number): number {
     return this.#firstEvent[Math.max(revision, 2)] ?? this.#events.length;
   }

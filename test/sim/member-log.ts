@@ -101,8 +101,8 @@ export class MemberLog {
   readonly #entered: (entry: WalEntry, termBefore: number | undefined) => void;
 
   /**
-   * `failed` is notified of what must not be and is noticed where nobody could catch it; `entered` of each entry, and
-   * of the term of the one before.
+   * `failed` receives invariant violations that are detected where no caller could catch them. `entered` receives each
+   * entry and the term of the previous one.
    */
   constructor(failed: (error: unknown) => void, entered: (entry: WalEntry, termBefore: number | undefined) => void) {
     this.#failed = failed;

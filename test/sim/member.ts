@@ -284,12 +284,12 @@ export class SimulatedMember {
     this.#lose('loses power');
   }
 
-  /** The process is asked to end. */
+  /** Requests a graceful shutdown. */
   stop(): void {
     const { life } = this;
     const booted = life?.booted;
     if (life === undefined || booted === undefined || life.isStopping) return;
-    this.#around.trace.note(`${this.name} is asked to stop`);
+    this.#around.trace.note(`${this.name} begins a graceful shutdown`);
     life.isStopping = true;
     booted.stop().then(
       () => {
@@ -316,7 +316,7 @@ export class SimulatedMember {
   }
 
   resume(): void {
-    this.#around.trace.note(`${this.name} goes on`);
+    this.#around.trace.note(`${this.name} resumes`);
     this.life?.clock.resume();
   }
 
@@ -493,11 +493,11 @@ export class SimulatedMember {
     if (this.isEmptied && error instanceof Error && error.name === 'DataLostError')
       return this.#end('has lost its data');
     const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    if (!life.isExcused) this.#around.failed(new Error(`${this.name} cannot go on: ${text}`, { cause: error }));
+    if (!life.isExcused) this.#around.failed(new Error(`${this.name} cannot continue: ${text}`, { cause: error }));
     // It is unknown what a failing disk has kept. The next process may still find everything in the kernel, and the
     // power may fail after that.
-    if (below(this.#prng, 2) === 0) this.#lose(`cannot go on: ${text}`);
-    else this.#leave(`cannot go on: ${text}`);
+    if (below(this.#prng, 2) === 0) this.#lose(`cannot continue: ${text}`);
+    else this.#leave(`cannot continue: ${text}`);
   }
 
   #leave(how: string, error?: Error): void {

@@ -107,7 +107,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     24,
     'replaced-as-refused',
-    'a proposal that may be in a snapshot is refused definitely',
+    'a proposal that may be in a snapshot is rejected with a definite error',
     'node/propose/proposal-tracker.ts',
     "proposal.failed(new RequestError('leaderChanged'));",
     "proposal.failed(new RequestError('noLeader'));",
@@ -115,7 +115,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     1,
     'ask-before-persist',
-    'a candidate asks for votes before its term and vote are on disk',
+    'a candidate requests votes before its term and vote are on disk',
     'raft/election.ts',
     "state.sendOncePersisted(id, { kind: 'requestVote', lastIndex",
     "state.send(id, { kind: 'requestVote', lastIndex",
@@ -123,7 +123,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     1,
     'vote-twice',
-    'a vote is given to whoever asks',
+    'a vote is granted to every candidate',
     'raft/election.ts',
     'const isFree = state.vote === from || (state.vote === undefined && state.leader === undefined);',
     'const isFree = true;',
@@ -155,7 +155,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     2,
     'heartbeat-commits-anything',
-    "a heartbeat tells of a commit index that the follower's log may not agree with",
+    "a heartbeat carries a commit index that the follower's log may not agree with",
     'raft/replication.ts',
     'const commit = Math.min(progress.match, state.log.commit);',
     'const commit = Math.max(0 * progress.match, Math.min(state.log.commit, progress.next - 1));',
@@ -262,7 +262,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     1,
     'snapshot-without-log',
-    'a snapshot is installed and the log goes on as it was',
+    'a snapshot is installed and the old log is kept',
     'node/log/raft-log.ts',
     'await wal.resetTo({ index, term, confState: encodeConfiguration(configuration) });',
     'await Promise.resolve({ index, term, confState: encodeConfiguration(configuration) });',
@@ -303,7 +303,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     8,
     'renewal-forgotten',
-    'a renewal is answered, and the lease ends when it would have without',
+    'a renewal is acknowledged, but does not extend the lease',
     'lease/lessor.ts',
     'Math.max(this.#timed.get(row, ENDS_AT), at)',
     'Math.min(this.#timed.get(row, ENDS_AT), at)',
@@ -360,7 +360,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     1,
     'bookmark-too-soon',
-    'a bookmark does not wait for the watchers that lag',
+    'a progress notification does not wait for the watchers that lag',
     'watch/watcher-states.ts',
     'stream.behind === 0 && !stream.anyStartsAfter',
     'stream.behind >= 0 && !stream.anyStartsAfter',
@@ -384,7 +384,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     8,
     'batch-ends-one-late',
-    'a batch says that the revision which found no place was in it',
+    'a batch claims to include the revision that did not fit',
     'watch/watcher-batch.ts',
     'this.moreRev = revision;',
     'this.moreRev = revision + 1;',
@@ -392,7 +392,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     12,
     'revision-in-parts',
-    'watchers are told of a part of a revision that is read over several passes',
+    'watchers receive a part of a revision that is read over several passes',
     'watch/large-revision.ts',
     'if (from > 0) yield;',
     'if (from > 0) break;',
@@ -424,7 +424,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     2,
     'compaction-told-twice',
-    'a watcher whose history is gone is told so twice',
+    'a compacted watcher is notified twice',
     'watch/watcher-states.ts',
     '    watcher.stream.announceCompaction(watcher, compactRev);',
     '    watcher.stream.announceCompaction(watcher, compactRev);\n    watcher.stream.announceCompaction(watcher, compactRev);',
@@ -448,7 +448,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     2,
     'compaction-passed-over',
-    'a watcher whose history is gone goes on with what is left',
+    'a compacted watcher continues with the remaining history',
     'watch/watcher-group.ts',
     'if (watcher.minRev < compactRev) compacted.push(watcher);',
     'if (watcher.minRev < compactRev && watcher.minRev < 0) compacted.push(watcher);',
@@ -456,7 +456,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     1,
     'future-told-early',
-    'a watcher that starts in the future is told of what comes before',
+    'a watcher that starts at a future revision receives earlier events',
     'watch/notify.ts',
     'if (watcher.minRev <= rev) {',
     'if (watcher.minRev !== rev + 1) {',
@@ -464,7 +464,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     8,
     'told-twice',
-    'a watcher that is told of a revision in one slice may be told again in the next',
+    'a watcher that receives a revision in one slice may receive it again in the next',
     'watch/notify.ts',
     'if (watcher.send(events, rev)) watcher.minRev = rev + 1;\n        else',
     'if (!watcher.send(events, rev))',
@@ -516,7 +516,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     35,
     'replica-reads-early',
-    'a replica answers a linearizable read before it has what the cluster had',
+    'a replica serves a linearizable read before it has caught up with the cluster',
     'replica/copy/lag.ts',
     '      return revision;',
     '      return 0;',
@@ -532,7 +532,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     51,
     'replica-copies-silently',
-    'the watchers of a replica are not told that it was copied anew',
+    'the watchers of a replica are not notified of a new full copy',
     'replica/replica.ts',
     '    this.watchable.restore();\n',
     '',

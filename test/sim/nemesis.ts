@@ -58,7 +58,7 @@ export class Nemesis {
       prng,
       followers.filter((member) => member !== target),
     );
-    trace.note(`${target.name} is to lose its disk, ${behind.name} is cut off`);
+    trace.note(`${target.name} is to lose its disk, ${behind.name} is partitioned`);
     this.#setLinks([behind], this.#all, { isCut: true });
     this.#setLinks(this.#all, [behind], { isCut: true });
     return target;

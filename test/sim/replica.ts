@@ -231,7 +231,7 @@ export class SimulatedReplica implements Server {
     });
   }
 
-  /** A new replica takes its place, and copies a cluster that has a history. */
+  /** A new replica replaces it, and copies a cluster that has a history. */
   #replace(): void {
     this.#end(false);
     this.#options.trace.note(`${this.name} loses its disk`);

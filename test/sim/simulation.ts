@@ -49,7 +49,7 @@ export interface Outcome {
   readonly counts: Readonly<Record<string, number>>;
 }
 
-/** Once healed, the cluster must be of one mind within so much of its time. */
+/** Once healed, the cluster must converge within this much simulated time. */
 const HEALING_MS_MAX = 60_000;
 /** How often it is looked whether it is. */
 const HEALING_LOOK_MS = 50;
@@ -330,7 +330,7 @@ export class Simulation {
       nextLook = now + HEALING_LOOK_MS;
       ensure(
         now < from + HEALING_MS_MAX,
-        () => `not of one mind ${HEALING_MS_MAX} ms after healing:\n${this.#describe()}`,
+        () => `not converged ${HEALING_MS_MAX} ms after healing:\n${this.#describe()}`,
       );
       if (this.#diskLoss === undefined) this.#reconcile();
       else this.#diskLoss.heal();

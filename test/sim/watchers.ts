@@ -136,7 +136,7 @@ export class Watchers {
       const { slowWatchers, pendingEvents } = watchable.gauges;
       return `at ${memberId} ${slowWatchers} slow watchers, ${pendingEvents} pending events`;
     });
-    return [...lines, ...awaited.map(({ number }) => `stream ${number} waits for a bookmark`), ...gauges].join('\n');
+    return [...lines, ...awaited.map(({ number }) => `stream ${number} waits for a progress notification`), ...gauges].join('\n');
   }
 
   /**
@@ -280,7 +280,7 @@ export class Watchers {
       stream.stream.requestProgress(id);
       return;
     }
-    trace.note(`stream ${stream.number} asks for progress`);
+    trace.note(`stream ${stream.number} requests progress`);
     stream.progressAwaited = true;
     stream.stream.requestProgressAll();
   }
@@ -322,7 +322,7 @@ export class Watchers {
   }
 
   #heardOfAll(stream: Stream, revision: number): void {
-    this.#options.trace.note(`stream ${stream.number} is told of revision ${revision}`);
+    this.#options.trace.note(`stream ${stream.number} receives revision ${revision}`);
     stream.progressAwaited = false;
     for (const watching of stream.watching.values()) this.#promised(watching, revision);
   }
@@ -330,7 +330,7 @@ export class Watchers {
   #heard(stream: Stream, response: TakenResponse, watchId: number): void {
     const { kind, revision } = response;
     const watching = stream.watching.get(watchId);
-    ensure(watching !== undefined, () => `stream ${stream.number} hears of ${watchId}, which it does not watch`);
+    ensure(watching !== undefined, () => `stream ${stream.number} receives a response for ${watchId}, which it does not watch`);
     if (kind === 'progress') this.#promised(watching, revision);
     else if (kind === 'compacted') this.#compacted(stream, watchId, watching, response);
     else this.#received(watching, response);
@@ -341,7 +341,7 @@ export class Watchers {
     const missing = this.#next(watching, revision);
     ensure(
       missing === undefined,
-      () => `watcher ${watching.number} is promised everything up to ${revision}, and was not told of ${missing?.main}`,
+      () => `watcher ${watching.number} is promised everything up to ${revision}, but did not receive ${missing?.main}`,
     );
     // A watcher that starts in the future receives nothing before.
     watching.cursor = Math.max(watching.cursor, revision + 1);
@@ -364,14 +364,14 @@ export class Watchers {
   #received(watching: Watching, { events }: TakenResponse): void {
     const { trace } = this.#options;
     trace.note(
-      () => `watcher ${watching.number} is told ${events.map(({ event }) => `${event.main}.${event.sub}`).join(' ')}`,
+      () => `watcher ${watching.number} receives ${events.map(({ event }) => `${event.main}.${event.sub}`).join(' ')}`,
       `told ${watching.number} ${events.length}`,
     );
     let last = 0;
     for (const event of events) last = this.#receivedEvent(watching, event).main;
     watching.cursor = last + 1;
     const rest = this.#next(watching, last, last);
-    ensure(rest === undefined, () => `watcher ${watching.number} is told of revision ${last} without ${rest?.sub}`);
+    ensure(rest === undefined, () => `watcher ${watching.number} receives revision ${last} without ${rest?.sub}`);
   }
 
   #receivedEvent(watching: Watching, shared: SharedEvent): HistoryEvent {
@@ -380,7 +380,7 @@ export class Watchers {
     const wanted = this.#next(watching, Number.POSITIVE_INFINITY);
     ensure(
       wanted !== undefined && wanted.main === event.main && wanted.sub === event.sub,
-      () => `watcher ${watching.number} is told of ${name}; ${wanted?.main ?? 'nothing'}.${wanted?.sub ?? ''} is next`,
+      () => `watcher ${watching.number} receives ${name}; ${wanted?.main ?? 'nothing'}.${wanted?.sub ?? ''} is next`,
     );
     const { kv, previous, key } = wanted;
     ensure(event.key === key, () => `event ${name} is one of ${event.key}, not ${key}`);
@@ -401,7 +401,7 @@ export class Watchers {
     const mayBeGone = event.main - 1 < this.#options.history.compacted;
     ensure(
       found === wanted || (found === '' && mayBeGone),
-      () => `the pair before ${event.main}.${event.sub} was "${wanted}", not "${found}"`,
+      () => `the previous KeyValue of ${event.main}.${event.sub} was "${wanted}", not "${found}"`,
     );
   }
 
