@@ -15,7 +15,7 @@ import { type ArchiveFile, type BaseFile, type ChangesFile, nameOf, type Point }
 export type Base = Omit<BaseFile, 'part'>;
 
 /** Every revision and every time from `from` to `to` can be restored. */
-export interface Range {
+export interface RestorableRange {
   readonly history: number;
   readonly from: Point;
   readonly to: Point;
@@ -43,7 +43,7 @@ export class Catalog {
   readonly bases: readonly Base[];
   /** Oldest first. Files may overlap, if an upload that seemed to fail had succeeded. */
   readonly changes: readonly ChangesFile[];
-  readonly ranges: readonly Range[];
+  readonly ranges: readonly RestorableRange[];
   /** The newest point that the archive should have, restorable or not. Undefined before the first base. */
   readonly newest: HistoryEnd | undefined;
   readonly contents: Contents;
@@ -123,8 +123,8 @@ function basesIn(files: readonly ArchiveFile[]): { base: Base; found: Set<number
   return [...bases.values()].sort((a, b) => compareBases(a.base, b.base));
 }
 
-function rangesOf(bases: readonly Base[], changes: readonly ChangesFile[]): Range[] {
-  const ranges: Range[] = [];
+function rangesOf(bases: readonly Base[], changes: readonly ChangesFile[]): RestorableRange[] {
+  const ranges: RestorableRange[] = [];
   let next = 0;
   for (const { history, revision, time } of bases) {
     const last = ranges.at(-1);
@@ -144,7 +144,7 @@ function latest(a: Point, b: Point): Point {
 }
 
 /** An idle cluster makes no revisions. The range still reaches to the last time at which the archiver checked. */
-function extended(range: Range, ends: readonly HistoryEnd[]): Range {
+function extended(range: RestorableRange, ends: readonly HistoryEnd[]): RestorableRange {
   const reached = ends.filter(({ history, revision }) => history === range.history && revision <= range.to.revision);
   return { ...range, to: reached.reduce(latest, range.to) };
 }

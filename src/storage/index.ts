@@ -1,6 +1,6 @@
 /**
- * What is on the disk. Start at datadir/data-directory.ts. wal/ is Raft's log, and backend/ the applied state in
- * LevelDB. Long reads use backend/state-snapshot.ts; a new store is filled through backend/record-sink.ts.
+ * Everything that a member stores on disk. Start at datadir/data-directory.ts. wal/ has the Raft log. backend/ has the
+ * applied state, in LevelDB. Long reads use backend/state-snapshot.ts. backend/record-sink.ts fills a new store.
  */
 
 export * from './backend/backend.ts';

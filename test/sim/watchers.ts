@@ -136,7 +136,11 @@ export class Watchers {
       const { slowWatchers, pendingEvents } = watchable.gauges;
       return `at ${memberId} ${slowWatchers} slow watchers, ${pendingEvents} pending events`;
     });
-    return [...lines, ...awaited.map(({ number }) => `stream ${number} waits for a progress notification`), ...gauges].join('\n');
+    return [
+      ...lines,
+      ...awaited.map(({ number }) => `stream ${number} waits for a progress notification`),
+      ...gauges,
+    ].join('\n');
   }
 
   /**
@@ -330,7 +334,10 @@ export class Watchers {
   #heard(stream: Stream, response: TakenResponse, watchId: number): void {
     const { kind, revision } = response;
     const watching = stream.watching.get(watchId);
-    ensure(watching !== undefined, () => `stream ${stream.number} receives a response for ${watchId}, which it does not watch`);
+    ensure(
+      watching !== undefined,
+      () => `stream ${stream.number} receives a response for ${watchId}, which it does not watch`,
+    );
     if (kind === 'progress') this.#promised(watching, revision);
     else if (kind === 'compacted') this.#compacted(stream, watchId, watching, response);
     else this.#received(watching, response);

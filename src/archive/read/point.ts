@@ -1,7 +1,7 @@
 /** Chooses the point that a user asks for and the files that restore it, or names the nearest points that exist. */
 
 import { present } from '../../base/index.ts';
-import type { Base, Catalog, Range } from '../catalog.ts';
+import type { Base, Catalog, RestorableRange } from '../catalog.ts';
 import { ArchiveFileError } from '../format/envelope.ts';
 import { type ChangesFile, nameOf, type Point } from '../format/file-name.ts';
 import { formatTime } from '../time.ts';
@@ -49,14 +49,14 @@ export async function withPoint<T>(
 export const describePoint = ({ revision, time }: Point): string => `revision ${revision} (${formatTime(time)})`;
 
 /** Negative if the range ends before the wanted point, positive if it begins after it, 0 if it has it. */
-function position({ history, from, to }: Range, wanted: Wanted, { newest }: Catalog): number {
+function position({ history, from, to }: RestorableRange, wanted: Wanted, { newest }: Catalog): number {
   if (wanted.kind === 'newest') return history === newest?.history && to.revision === newest.revision ? 0 : -1;
   if (wanted.kind === 'time') return to.time < wanted.time ? -1 : Number(from.time > wanted.time);
   if (wanted.history !== undefined && wanted.history !== history) return history - wanted.history;
   return to.revision < wanted.revision ? -1 : Number(from.revision > wanted.revision);
 }
 
-function rangeWith(catalog: Catalog, wanted: Wanted): Range | undefined {
+function rangeWith(catalog: Catalog, wanted: Wanted): RestorableRange | undefined {
   const ranges = catalog.ranges.filter((range) => position(range, wanted, catalog) === 0);
   if (wanted.kind !== 'revision' || ranges.length < 2) return ranges.at(-1);
   const choices = ranges.map(
@@ -85,7 +85,7 @@ function notRestorable(catalog: Catalog, wanted: Wanted): string {
   return `${subject} cannot be restored: it is ${where}. Nearest that can be restored: ${nearest.join(' and ')}`;
 }
 
-async function planIn(archive: Archive, { history, from, to }: Range, wanted: Wanted): Promise<Plan> {
+async function planIn(archive: Archive, { history, from, to }: RestorableRange, wanted: Wanted): Promise<Plan> {
   const maxRevision = wanted.kind === 'revision' ? wanted.revision : to.revision;
   const maxTime = wanted.kind === 'time' ? wanted.time : Infinity;
   const isReached = ({ revision, time }: Point): boolean => revision <= maxRevision && time <= maxTime;

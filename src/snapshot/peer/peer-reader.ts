@@ -56,7 +56,7 @@ export async function summarizePeerSnapshot(chunks: AsyncIterable<Bytes>): Promi
   return { revision: mark.currentRevision, records: count, crc };
 }
 
-interface Row {
+interface PeerRow {
   readonly key: string;
   readonly value: Bytes;
   /** The record, or the bytes of the state. */
@@ -77,14 +77,14 @@ class SnapshotReader {
    * Returns the rows that are complete. Their bytes are valid until the next call. Throws DataDirectoryError if the
    * snapshot has another format.
    */
-  push(chunk: Bytes): readonly Row[] {
+  push(chunk: Bytes): readonly PeerRow[] {
     if (chunk.length === 0) return [];
     if (this.#ended) {
       checkPadding(chunk);
       return [];
     }
     this.#input.add(chunk);
-    const rows: Row[] = [];
+    const rows: PeerRow[] = [];
     if (this.#summary === undefined && !this.#readHead()) return rows;
     for (let row = this.#readRow(); row !== undefined; row = this.#readRow()) rows.push(row);
     this.#crc = this.#input.checksum(this.#crc);
@@ -118,7 +118,7 @@ class SnapshotReader {
   }
 
   /** The next row; undefined if it is incomplete, or if there are no more. */
-  #readRow(): Row | undefined {
+  #readRow(): PeerRow | undefined {
     const input = this.#input;
     if (input.length < ROW_HEAD_BYTES) return undefined;
     const keyLength = input.uint16(0);
