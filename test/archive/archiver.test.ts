@@ -7,6 +7,7 @@ import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ServerProcess } from '../../cluster/process/index.ts';
+import { HEARTBEAT_NAME } from '../../src/archive/format/file-name.ts';
 import { FILE_BYTES, QUEUED_FILES_MAX } from '../../src/archive/write/history-writer.ts';
 import { type Client, connect, put } from '../../src/client/index.ts';
 import { takePorts } from '../support/ports.ts';
@@ -66,10 +67,17 @@ describe('an archiver', () => {
 
   test('stops when it finds that another one took over while it was paused', async () => {
     let resume = (): void => undefined;
-    let pause = Promise.resolve();
-    await using paused = await start({ beforePut: () => pause });
+    let pause: Promise<void> | undefined;
+    let isHeartbeatPaused = false;
+    const beforePut = async (name: string): Promise<void> => {
+      isHeartbeatPaused ||= pause !== undefined && name === HEARTBEAT_NAME;
+      await pause;
+    };
+    await using paused = await start({ beforePut });
     await paused.caughtUp();
     pause = new Promise((done) => void (resume = done));
+    // A heartbeat that is still in flight would show the successor a live owner.
+    await expect.poll(() => isHeartbeatPaused).toBe(true);
     await client.put('a', '1');
     await using successor = await start();
     await client.put('a', '2');
@@ -180,6 +188,9 @@ describe('an archiver', () => {
       [2, 2],
       [4, 4],
     ]);
+    // Files expire at the start and then hourly, so the newest base must be old enough by the start.
+    const now = Date.now();
+    await expect.poll(() => Date.now()).toBeGreaterThan(now + 10);
     await using archiver = await start({ flags: ['--retention=10ms'] });
     await expect.poll(() => readdirSync(changes)).toEqual([]);
     await archiver.stop();
