@@ -9,7 +9,7 @@
 import type { Bytes, Clock, Failpoints } from '../../base/index.ts';
 import type { Backend, StoreMark } from '../../mvcc/index.ts';
 import type { BackendCorruptError } from './backend-error.ts';
-import type { Applied, Item, RecordPosition } from './record-source.ts';
+import type { AppliedPosition, Item, RecordPosition } from './record-source.ts';
 import type { RecordTotals } from './record-totals.ts';
 import type { StateSnapshot } from './state-snapshot.ts';
 
@@ -19,7 +19,7 @@ export type * from './record-source.ts';
 export interface DurableBackend extends Backend {
   /** The mark in the table when it was opened. */
   readonly mark: StoreMark;
-  readonly applied: Applied;
+  readonly applied: AppliedPosition;
   /** The totals of all records. `changes` counts from when it was opened. */
   readonly totals: Pick<RecordTotals, 'count' | 'hashSum' | 'changes'>;
 
@@ -54,7 +54,7 @@ export interface DurableBackend extends Backend {
    * Ends the batch: everything put or deleted since the last commit is the state after entry `applied`. It is written
    * in the background.
    */
-  commit(applied: Applied): void;
+  commit(applied: AppliedPosition): void;
   /** A promise to wait for before more is applied, if too much is not written yet. */
   pressure(): Promise<void> | undefined;
   /**
@@ -67,7 +67,7 @@ export interface DurableBackend extends Backend {
    * Makes everything committed so far durable, and resolves with the entry up to which it is. Rejects while the disk is
    * full.
    */
-  checkpoint(): Promise<Applied>;
+  checkpoint(): Promise<AppliedPosition>;
 
   /**
    * The whole state as of the last commit or a later one, for a client or a peer. Writes continue, but no record is

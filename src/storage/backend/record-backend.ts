@@ -10,7 +10,7 @@
 import { assert, type Bytes, Slab } from '../../base/index.ts';
 import type { StoreMark } from '../../mvcc/index.ts';
 import {
-  type Applied,
+  type AppliedPosition,
   BackendCorruptError,
   BackendFailedError,
   type BackendOptions,
@@ -57,7 +57,7 @@ const COMMIT_POLL_MS = 10;
 
 export class RecordBackend implements DurableBackend {
   readonly mark: StoreMark;
-  readonly applied: Applied;
+  readonly applied: AppliedPosition;
   readonly #table: OrderedTable;
   readonly #options: BackendOptions;
   readonly #cache: RecordCache;
@@ -66,7 +66,7 @@ export class RecordBackend implements DurableBackend {
   readonly #writer: BatchWriter;
   /** The summary's parts: the mark after the last change, and the position of the last commit. */
   #mark: StoreMark;
-  #applied: Applied;
+  #applied: AppliedPosition;
   readonly #totals: RecordTotals;
   #bytes: number;
   readonly #bound: RecordBytesBound;
@@ -225,7 +225,7 @@ export class RecordBackend implements DurableBackend {
     }
   }
 
-  commit(applied: Applied): void {
+  commit(applied: AppliedPosition): void {
     this.#options.failpoints?.hit('beforeWritebackBuf');
     this.#writer.change();
     this.#applied = applied;
@@ -247,7 +247,7 @@ export class RecordBackend implements DurableBackend {
     this.#writer.apart();
   }
 
-  async checkpoint(): Promise<Applied> {
+  async checkpoint(): Promise<AppliedPosition> {
     const applied = this.#applied;
     await this.#writer.written();
     try {

@@ -18,7 +18,7 @@ import { quickCrc32c } from '../../codec/index.ts';
 import type { ScannedRecord, StoreMark } from '../../mvcc/index.ts';
 import { mix, recordHash } from './record-hash.ts';
 import { mainOfKey, subOfKey } from './record-key.ts';
-import type { Applied } from './record-source.ts';
+import type { AppliedPosition } from './record-source.ts';
 
 /** Must be raised with every change that an older reader would misunderstand. */
 export const BACKEND_FORMAT = 1;
@@ -124,7 +124,7 @@ export function decodeChecked(key: string, value: Bytes): Bytes | undefined {
 
 /** Describes the whole table. Every batch writes it. */
 export interface Summary {
-  readonly applied: Applied;
+  readonly applied: AppliedPosition;
   readonly mark: StoreMark;
   /** The number of records, the sum of their keys' hashes modulo 2^32, and the bytes of their values. */
   readonly count: number;

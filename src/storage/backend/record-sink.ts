@@ -7,7 +7,7 @@
 
 import { assert, type Bytes, Slab } from '../../base/index.ts';
 import type { StoreMark } from '../../mvcc/index.ts';
-import type { Applied } from './backend.ts';
+import type { AppliedPosition } from './backend.ts';
 import type { OrderedTable, TableBatch } from './ordered-table.ts';
 import {
   encodeChecked,
@@ -39,7 +39,7 @@ export interface RecordSink {
 
 /** Which state the records are. */
 export interface FilledStore {
-  readonly applied: Applied;
+  readonly applied: AppliedPosition;
   readonly mark: StoreMark;
 }
 

@@ -5,7 +5,7 @@ import type { StoreMark } from '../../mvcc/index.ts';
 import type { Position } from '../../raft/index.ts';
 
 /** How far the log has been applied. */
-export interface Applied extends Position {
+export interface AppliedPosition extends Position {
   /** raftpb.ConfState as of `index`. */
   readonly confState?: Bytes;
 }

@@ -24,7 +24,7 @@ import {
 } from './record-encoding.ts';
 import { recordHash } from './record-hash.ts';
 import { mainOfKey, RECORD_KEYS_FROM, RECORD_KEYS_TO, recordKey, subOfKey } from './record-key.ts';
-import type { Applied, Item, RecordSource, TakeRecord } from './record-source.ts';
+import type { AppliedPosition, Item, RecordSource, TakeRecord } from './record-source.ts';
 import { RecordTotals } from './record-totals.ts';
 
 /** Snapshots that are open for clients and peers. Each delays the removal of compacted records. */
@@ -67,7 +67,7 @@ export class StateSnapshot implements RecordSource {
     return this.#table.path;
   }
 
-  get applied(): Applied {
+  get applied(): AppliedPosition {
     return this.contents.summary.applied;
   }
 
