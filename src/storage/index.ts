@@ -6,7 +6,6 @@
 export * from './backend/backend.ts';
 export { BATCH_BYTES_ENOUGH, BATCH_INTERVAL_MS, BATCH_SOON_MS, DISK_FULL_RETRY_MS } from './backend/batch-writer.ts';
 export * from './backend/level-database.ts';
-export * from './backend/level-databases.ts';
 export { sharedScanner } from './backend/level-share.ts';
 export type { OrderedTable, TableShare, Tables } from './backend/ordered-table.ts';
 export { RecordBackend } from './backend/record-backend.ts';
@@ -23,8 +22,7 @@ export {
   stateKey,
   writeRecordValue,
 } from './backend/record-encoding.ts';
-export { recordHash } from './backend/record-hash.ts';
-export { recordKey } from './backend/record-key.ts';
+export { recordHash, recordKey } from './backend/record-key.ts';
 export * from './backend/record-sink.ts';
 export * from './backend/record-totals.ts';
 export { SNAPSHOTS_OPEN_MAX, type SnapshotContents, StateSnapshot } from './backend/state-snapshot.ts';

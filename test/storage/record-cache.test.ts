@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { present } from '../../src/base/index.ts';
 import { RecordCache } from '../../src/storage/backend/record-cache.ts';
 import { isRecordValue } from '../../src/storage/backend/record-encoding.ts';
-import { recordHash } from '../../src/storage/backend/record-hash.ts';
+import { recordHash } from '../../src/storage/backend/record-key.ts';
 
 const MIB = 1024 * 1024;
 const SEED = 20_260_103;

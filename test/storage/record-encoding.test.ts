@@ -1,8 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeRecord, writeRecordValue } from '../../src/storage/backend/record-encoding.ts';
-import { recordHash } from '../../src/storage/backend/record-hash.ts';
-import { recordKey } from '../../src/storage/backend/record-key.ts';
+import { recordHash, recordKey } from '../../src/storage/backend/record-key.ts';
 
 const mains = fc.oneof(fc.nat(), fc.maxSafeNat());
 const subs = fc.nat(0xffff_ffff);

@@ -38,6 +38,7 @@ import {
   scanInChunks,
   type TableBatch,
   type TableShare,
+  type Tables,
   type TableView,
 } from './ordered-table.ts';
 import { TableLock } from './table-lock.ts';
@@ -347,4 +348,27 @@ function openError(path: string, error: unknown): Error {
     return new BackendCorruptError(path, text, { cause });
   }
   return new DataDirectoryError(path, `it cannot be opened for reading and writing: ${text}`, { cause });
+}
+
+/** LevelDB's tables in the file system: each in a directory of its own. */
+export class LevelDatabases implements Tables {
+  readonly #cut: ((rest: LevelLogRest) => void) | undefined;
+
+  /** `cut` is called with what was truncated from LevelDB's logs (level-log.ts). */
+  constructor(cut?: (rest: LevelLogRest) => void) {
+    this.#cut = cut;
+  }
+
+  async list(directory: string): Promise<readonly string[]> {
+    const entries = await readdir(directory, { withFileTypes: true });
+    return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
+  }
+
+  open(path: string): Promise<OrderedTable> {
+    return LevelDatabase.open(path, this.#cut);
+  }
+
+  remove(path: string): Promise<void> {
+    return rm(path, { recursive: true, force: true });
+  }
 }

@@ -37,8 +37,7 @@ import {
   type Summary,
   stateKey,
 } from './record-encoding.ts';
-import { recordHash } from './record-hash.ts';
-import { recordKey } from './record-key.ts';
+import { recordHash, recordKey } from './record-key.ts';
 import { RecordTotals } from './record-totals.ts';
 import { copyStates, SNAPSHOTS_OPEN_MAX, StateSnapshot } from './state-snapshot.ts';
 import { openLayout } from './table-layout.ts';

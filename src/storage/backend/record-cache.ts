@@ -20,7 +20,7 @@
 
 import { assert, type Bytes } from '../../base/index.ts';
 import { RECORD_HEAD_BYTES, writeRecordValue } from './record-encoding.ts';
-import { recordHash } from './record-hash.ts';
+import { recordHash } from './record-key.ts';
 
 /** The default budget, for slabs and tables together. */
 export const CACHE_BYTES: number = 64 * 1024 * 1024;

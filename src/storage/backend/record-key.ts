@@ -47,7 +47,7 @@ function joined(high: number, low: number): number {
   return high < 0 || low < 0 ? -1 : high * LOW_VALUES + low;
 }
 
-/** What at most eight hexadecimal digits stand for, or -1 if there are other characters. */
+/** The value of at most eight hexadecimal digits, or -1 if there are other characters. */
 function digitsOfText(key: string, from: number, count: number): number {
   let number = 0;
   for (let at = from; at < from + count; at++) {
@@ -58,8 +58,23 @@ function digitsOfText(key: string, from: number, count: number): number {
   return number >>> 0;
 }
 
-/** -1 if it is none. */
+/** -1 if the character is not a hexadecimal digit. */
 function digitOf(code: number): number {
   if (code >= 0x30 && code <= 0x39) return code - 0x30;
   return code >= 0x61 && code <= 0x66 ? code - 0x57 : -1;
+}
+
+/** 32 well-mixed bits of a record's key (the finisher of MurmurHash3, once for each word). */
+export function recordHash(main: number, sub: number): number {
+  let hash = mix((main >>> 0) ^ 0x9e3779b9);
+  hash = mix(hash ^ Math.floor(main / 0x1_0000_0000));
+  return mix(hash ^ sub) >>> 0;
+}
+
+/** The finisher of MurmurHash3: every bit of the result depends on every bit of the word. */
+export function mix(word: number): number {
+  let hash = word;
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return hash ^ (hash >>> 16);
 }

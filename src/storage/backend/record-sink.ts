@@ -18,8 +18,7 @@ import {
   stateKey,
   writeRecordValue,
 } from './record-encoding.ts';
-import { recordHash } from './record-hash.ts';
-import { recordKey } from './record-key.ts';
+import { recordHash, recordKey } from './record-key.ts';
 import { RecordTotals } from './record-totals.ts';
 import { openLayout } from './table-layout.ts';
 

@@ -3,7 +3,7 @@
  * both.
  */
 
-import { recordHash } from './record-hash.ts';
+import { recordHash } from './record-key.ts';
 
 export class RecordTotals {
   #count: number;
