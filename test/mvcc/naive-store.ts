@@ -208,12 +208,12 @@ export class NaiveStore {
     let crc = crc32c(bytesOf('key'));
     for (const { main, sub, key, kv } of this.#changes) {
       if (main > revision || (main <= this.compacted && (kv === undefined || !kept.includes(kv)))) continue;
-      const place = new DataView(new ArrayBuffer(kv === undefined ? 18 : 17));
-      place.setBigUint64(0, BigInt(main));
-      place.setUint8(8, '_'.charCodeAt(0));
-      place.setBigUint64(9, BigInt(sub));
-      if (kv === undefined) place.setUint8(17, 't'.charCodeAt(0));
-      crc = crc32c(new Uint8Array(place.buffer), crc);
+      const revisionKey = new DataView(new ArrayBuffer(kv === undefined ? 18 : 17));
+      revisionKey.setBigUint64(0, BigInt(main));
+      revisionKey.setUint8(8, '_'.charCodeAt(0));
+      revisionKey.setBigUint64(9, BigInt(sub));
+      if (kv === undefined) revisionKey.setUint8(17, 't'.charCodeAt(0));
+      crc = crc32c(new Uint8Array(revisionKey.buffer), crc);
       crc = crc32c(encodeKeyValue(kv ?? { ...ZERO, key }), crc);
     }
     return crc;

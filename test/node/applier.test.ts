@@ -16,7 +16,7 @@ import { rangeOperation } from '../support/range-operation.ts';
 import { signal } from '../support/signal.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
-const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
+const nextTick = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
 type Kind = 'put' | 'txn' | 'deleteRange' | 'compaction' | 'alarm';
 
@@ -90,14 +90,14 @@ class Bench {
     });
   }
 
-  /** `gathers`: what is committed waits in a batch for a while, as in a member. */
-  static async open(table: MemoryTable = new MemoryTable(), gathers = false): Promise<Bench> {
+  /** `batches`: what is committed waits in a batch for a while, as in a member. */
+  static async open(table: MemoryTable = new MemoryTable(), batches = false): Promise<Bench> {
     const clock = new SimulatedClock();
     const failed = (error: Error): void => void bench.failures.push(error);
     const backend = await RecordBackend.open(table.open(), {
       onFailure: failed,
       clock,
-      batchIntervalMs: gathers ? BATCH_INTERVAL_MS : 0,
+      batchIntervalMs: batches ? BATCH_INTERVAL_MS : 0,
     });
     const bench: Bench = new Bench(clock, table, backend, await AppliedState.load(backend, clock));
     return bench;
@@ -106,7 +106,7 @@ class Bench {
   async iterations(count: number): Promise<void> {
     for (let i = 0; i < count; i++) {
       this.clock.advance(1);
-      await turn();
+      await nextTick();
     }
   }
 
@@ -307,11 +307,11 @@ test('the next slice waits while too many events are still to be sent', async ()
 
 test('the pace hears how far the applier is behind', async () => {
   const bench = await Bench.open();
-  const asked = vi.spyOn(bench.backpressure, 'shouldWait');
+  const shouldWait = vi.spyOn(bench.backpressure, 'shouldWait');
   bench.watchers.notify = (revision) => revision !== 3;
   bench.applier.committed([put(1), put(2), put(3), put(4), put(5)]);
   await bench.iterations(3);
-  expect(asked.mock.calls).toEqual([
+  expect(shouldWait.mock.calls).toEqual([
     [2, 5],
     [5, 5],
   ]);
@@ -336,11 +336,11 @@ test('a read that waits for an entry which this member does not apply is given u
   const late = outcome(2);
   const soon = outcome(1);
   bench.applier.committed([put(1)]);
-  await turn();
+  await nextTick();
   expect(await soon).toBe('reached');
   bench.clock.advance(2000);
   expect(await late).toBe('etcdserver: request timed out');
   bench.applier.committed([put(2)]);
-  await turn();
+  await nextTick();
   expect(await outcome(2)).toBe('reached');
 });

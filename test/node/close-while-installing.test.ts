@@ -13,11 +13,11 @@ import { MemoryDisk } from '../support/memory-disk.ts';
 import { MemoryNetwork } from '../support/memory-network.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
-const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
+const nextTick = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
 test.each([
   ['has the snapshot', Number.POSITIVE_INFINITY, 7],
-  ['does not wait for room on a full disk', 0, 0],
+  ['does not wait for free space on a full disk', 0, 0],
 ])('the log closes when the snapshot is installed, and %s', async (_, freeBytes, mark) => {
   const clock = new SimulatedClock();
   const disk = new MemoryDisk();
@@ -60,14 +60,14 @@ test.each([
     quiet: false,
   });
   clock.advance(0);
-  await turn();
+  await nextTick();
   disk.setFreeBytes(freeBytes);
   const closed = log.close();
-  await turn();
+  await nextTick();
   install?.();
   await Promise.allSettled([received]);
   await closed;
-  await turn();
+  await nextTick();
   expect(failures).toEqual([]);
 
   const after = await Wal.open(disk, '/wal');

@@ -67,19 +67,19 @@ async function crashAfter(steps: number, { make, isMade }: Change, victim: strin
     }
   }
   const struck = await (VICTIMS[victim] as (cluster: MemoryCluster) => Promise<MemoryMember>)(cluster);
-  let result: 'under way' | 'made' | 'failed' = 'under way';
+  let result: 'in flight' | 'made' | 'failed' = 'in flight';
   make(leader.node, added.id).then(
     () => (result = 'made'),
     () => (result = 'failed'),
   );
   let left = steps;
   await cluster.until(() => left-- === 0);
-  const wasOver = (result as string) !== 'under way';
+  const wasOver = (result as string) !== 'in flight';
   await struck.crash(new SeededPrng(steps));
   await cluster.pass(300);
   await struck.start().catch((error: unknown) => expect(error).toMatchObject({ name: 'MemberRemovedError' }));
 
-  await cluster.until(() => (result as string) !== 'under way');
+  await cluster.until(() => (result as string) !== 'in flight');
   const next = await cluster.leader();
   const request = encodeMessage(pb.PutRequest, { key: bytesOf('k') });
   expect(await cluster.settled(next.node.propose({ kind: 'put', request }))).toMatchObject({ ok: true });

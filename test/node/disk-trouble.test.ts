@@ -10,7 +10,7 @@ import { SPARE_RETRY_MS } from '../../src/storage/wal/wal-segment.ts';
 import { MemoryCluster } from '../support/memory-cluster.ts';
 
 /** A key-value that fills a third of a log file. */
-const PAIR = { key: bytesOf('k'), value: new Uint8Array(90_000) };
+const KEY_VALUE = { key: bytesOf('k'), value: new Uint8Array(90_000) };
 
 test('a member whose store cannot be written at the start ends with the cause', async () => {
   const cluster = new MemoryCluster(1);
@@ -29,7 +29,7 @@ test('a member that finds the disk of its log full when it starts rejects writes
   await cluster.start();
   const member = present(cluster.members[0], 'a member');
   const put = (): Promise<Outcome> =>
-    cluster.settled(member.node.propose({ kind: 'put', request: encodeMessage(pb.PutRequest, PAIR) }));
+    cluster.settled(member.node.propose({ kind: 'put', request: encodeMessage(pb.PutRequest, KEY_VALUE) }));
   // There is space for a file's other half, and none for the next file.
   member.disk.setFreeBytes(0);
   for (let count = 0; count < 2; count++) await put();

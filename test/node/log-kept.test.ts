@@ -19,7 +19,7 @@ import { SimulatedClock } from '../support/simulated-clock.ts';
 const MiB = 1024 * 1024;
 /** Shared by all entries. */
 const LARGE = new Uint8Array(MiB);
-const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
+const nextTick = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 const entry = (index: number, data: Uint8Array): Entry => ({ kind: 'normal', index, term: 1, data });
 
 test('a checkpoint is due after a number of entries or bytes', async () => {
@@ -39,7 +39,7 @@ test('a checkpoint is due after a number of entries or bytes', async () => {
     while (index < to) {
       checkpointer.logged([entry(++index, data)]);
       checkpointer.applied(index);
-      await turn();
+      await nextTick();
     }
   };
   await advance(2500, new Uint8Array(10));
@@ -65,7 +65,7 @@ test('a checkpoint of a store that a snapshot replaces and closes is no failure'
     checkpointer.applied(10);
     if (isReplaced) checkpointer.replaced(0);
     closed?.(new Error('it is closed'));
-    await turn();
+    await nextTick();
     expect(failures).toHaveLength(isReplaced ? 0 : 1);
   }
 });
@@ -134,7 +134,7 @@ async function leading(
   const settled = async (condition: () => boolean): Promise<void> => {
     do {
       clock.advance(1);
-      await turn();
+      await nextTick();
     } while (!condition());
   };
   log.campaign();

@@ -123,7 +123,7 @@ test('without a majority a change is rejected as unhealthy, before etcdctl gives
 });
 
 test.each(['the leader', 'a follower'])(
-  'while a voter hangs, %s refuses what would stop the cluster',
+  'while a voter hangs, %s rejects what would stop the cluster',
   async (asked) => {
     const [, hung] = cluster.followers() as [MemoryMember, MemoryMember];
     // Its connections stay open.
@@ -146,12 +146,12 @@ test.each([
   [5, 2, 'unhealthy'],
   [4, 1, 'added'],
   [3, 1, 'unhealthy'],
-])('of %i voters %i are down: a further one is %s, a learner is added', async (size, away, outcome) => {
+])('of %i voters %i are down: a further one is %s, a learner is added', async (size, down, outcome) => {
   const some = new MemoryCluster(size, { settings: { proposalTimeoutMs: 1000 } });
   await some.start();
   const { node } = await some.leader();
   await some.until(() => node.members().every(({ name }) => name !== ''));
-  for (const member of some.followers().slice(0, away)) await member.kill();
+  for (const member of some.followers().slice(0, down)) await member.kill();
   const add = (url: string, isLearner: boolean): Promise<unknown> =>
     some.settled(
       node.changes.add([url], isLearner).then(

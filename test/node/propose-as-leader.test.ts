@@ -16,7 +16,7 @@ import { MemoryTables } from '../support/memory-tables.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { UNBATCHED } from '../support/unbatched.ts';
 
-const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
+const nextTick = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
 test('a proposal of the leader of a term is accepted in that term only', async () => {
   const clock = new SimulatedClock();
@@ -55,7 +55,7 @@ test('a proposal of the leader of a term is accepted in that term only', async (
   const settle = async (): Promise<void> => {
     for (let i = 0; i < 20; i++) {
       clock.advance(10);
-      await turn();
+      await nextTick();
     }
   };
   await settle();

@@ -28,7 +28,7 @@ test('a member without a leader logs that again and again, but more and more rar
     isStopped: () => tried === tries,
     failpoints: undefined,
   });
-  for (let turn = 0; turn < tries; turn++) {
+  for (let tick = 0; tick < tries; tick++) {
     await new Promise((resolve) => setImmediate(resolve));
     clock.advance(100);
   }

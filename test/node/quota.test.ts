@@ -49,7 +49,7 @@ function worldOf(sizeBytes: number, reclaimableBytes = 0) {
   return Object.assign(world, { quota });
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextTick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test('a write beyond the quota is rejected and raises the alarm once; deletions are accepted', async () => {
   const world = worldOf(QUOTA_BYTES - 1000);
@@ -58,7 +58,7 @@ test('a write beyond the quota is rejected and raises the alarm once; deletions 
   expect(world.quota.rejects(put(1000))).toBe(true);
   expect(world.quota.rejects(put(1000))).toBe(true);
   expect(world.alarmsAsked).toBe(1);
-  await turn();
+  await nextTick();
   expect(world.quota.rejects(put(1000))).toBe(true);
   expect(world.alarmsAsked).toBe(2);
   world.sizeBytes = QUOTA_BYTES;
@@ -78,7 +78,7 @@ test('a write that fits after defragmenting is accepted, and the store is defrag
   world.sizeBytes = QUOTA_BYTES;
   world.reclaimableBytes = 0;
   world.defragmentations[0]?.();
-  await turn();
+  await nextTick();
   expect(world.quota.rejects(put(1000))).toBe(true);
   expect(world.defragmentations).toHaveLength(1);
 });

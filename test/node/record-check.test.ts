@@ -133,7 +133,7 @@ describe.each([true, false])('with a saved index: %s', (hasIndex) => {
 });
 
 test.each([true, false])(
-  'two deleted keys that came back are told from live ones by the index: %s',
+  'two deleted keys that came back are distinguished from live ones by the index: %s',
   async (hasIndex) => {
     const stored = await Stored.compacted(hasIndex);
     stored.bringBack(...DELETED);

@@ -5,8 +5,8 @@
  *     put 7 ──────── ok, revision 12
  *                      get ──────────────── must be of revision 12 or later, and hold what the history holds there
  *
- * The revisions put all writes in one order, so this is all that it takes to be linearizable: each thing has its place
- * in the order, and whatever was over before another began comes before it.
+ * The revisions put all writes in one order, so linearizability needs only two checks: each operation has a position
+ * in that order, and an operation that completed before another began precedes it.
  */
 
 import { below, type ErrorCode, type KeyRange, keyOf, type Prng, pick } from '../../src/base/index.ts';
@@ -122,8 +122,8 @@ export class Clients {
   }
 
   /**
-   * At the end: what was acknowledged is there, what was rejected is not, and everything comes after what was over when
-   * it began.
+   * The final check: acknowledged writes are in the history, rejected ones are not, and each operation follows those
+   * that completed before it began.
    */
   checkFates(): void {
     const { history } = this.#options;

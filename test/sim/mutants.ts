@@ -66,7 +66,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     1,
-    'end-not-written-anew',
+    'end-not-rewritten',
     'what the kernel alone may have is relied on after a start',
     'storage/wal/wal-bounds.ts',
     '  file.write(unsynced, position - unsynced.length);',
@@ -106,7 +106,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     24,
-    'replaced-as-refused',
+    'replaced-as-rejected',
     'a proposal that may be in a snapshot is rejected with a definite error',
     'node/propose/proposal-tracker.ts',
     "proposal.failed(new RequestError('leaderChanged'));",
@@ -114,7 +114,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     1,
-    'ask-before-persist',
+    'campaign-before-persist',
     'a candidate requests votes before its term and vote are on disk',
     'raft/election.ts',
     "state.sendOncePersisted(id, { kind: 'requestVote', lastIndex",
@@ -359,7 +359,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     1,
-    'bookmark-too-soon',
+    'progress-too-soon',
     'a progress notification does not wait for the watchers that lag',
     'watch/watcher-states.ts',
     'stream.behind === 0 && !stream.anyStartsAfter',
@@ -423,7 +423,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     2,
-    'compaction-told-twice',
+    'compaction-notified-twice',
     'a compacted watcher is notified twice',
     'watch/watcher-states.ts',
     '    watcher.stream.announceCompaction(watcher, compactRev);',
@@ -431,7 +431,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     2,
-    'compaction-not-told',
+    'compaction-not-notified',
     'a watcher whose history is gone is forgotten in silence',
     'watch/watcher-states.ts',
     '    watcher.stream.announceCompaction(watcher, compactRev);',
@@ -439,7 +439,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     2,
-    'compaction-told-too-soon',
+    'compaction-notified-too-soon',
     'a watcher that stands just at the compact revision is cancelled',
     'watch/watcher-group.ts',
     'if (watcher.minRev < compactRev) compacted',
@@ -455,7 +455,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     1,
-    'future-told-early',
+    'future-notified-early',
     'a watcher that starts at a future revision receives earlier events',
     'watch/notify.ts',
     'if (watcher.minRev <= rev) {',
@@ -463,7 +463,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     8,
-    'told-twice',
+    'notified-twice',
     'a watcher that receives a revision in one slice may receive it again in the next',
     'watch/notify.ts',
     'if (watcher.send(events, rev)) watcher.minRev = rev + 1;\n        else',

@@ -25,7 +25,7 @@ const onFailure = (error: Error): void => {
   throw error;
 };
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextTick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 backendSuite('LevelDB', async () => {
   const directory = await makeTemporaryDirectory();
@@ -97,7 +97,7 @@ test('an open batch is written only after it is committed', async () => {
   backend.commit({ index: 1, term: 1 });
   backend.putRecord(3, 0, false, bytes('b'));
   release();
-  for (let turn = 0; turn < 5; turn++) await new Promise<void>((resolve) => setImmediate(resolve));
+  for (let tick = 0; tick < 5; tick++) await new Promise<void>((resolve) => setImmediate(resolve));
   expect(table.keys()).toEqual([storedKey(SUMMARY_KEY), recordKey(2, 0)]);
   backend.commit({ index: 2, term: 1 });
   await backend.checkpoint();
@@ -192,7 +192,7 @@ test('after a crash the backend has the state after some commit, not older than 
           backend.commit({ index: states.length, term: 1 });
           states.push(state());
         } else if (step < 8) {
-          for (let turn = 0; turn < below(random, 4); turn++) await Promise.resolve();
+          for (let tick = 0; tick < below(random, 4); tick++) await Promise.resolve();
         } else if (step === 8) {
           durable = (await backend.checkpoint()).index;
         } else {
@@ -387,13 +387,13 @@ test('with a full disk reads and writes continue in memory, and reach the disk w
   for (const main of [2, 3, 9]) expect(text(backend.getRecord(main, 0))).toBe(`v${main}`);
 
   clock.advance(DISK_FULL_RETRY_MS);
-  await turn();
+  await nextTick();
   expect(notified).toEqual([true]);
   table.failWrites(undefined);
-  await turn();
+  await nextTick();
   expect(table.get(recordKey(3, 0)), 'it is not looked all the time').toBeUndefined();
   clock.advance(DISK_FULL_RETRY_MS);
-  await turn();
+  await nextTick();
   expect(notified).toEqual([true, false]);
   expect((await backend.checkpoint()).index).toBe(9);
   await backend.close();
@@ -415,7 +415,7 @@ test('what was committed while the disk was full is written amid an entry that i
   put(4);
   table.failWrites(undefined);
   clock.advance(DISK_FULL_RETRY_MS);
-  await turn();
+  await nextTick();
   expect((await backend.checkpoint()).index).toBe(3);
   put(5);
   expect(await scanOf(table)).toEqual(['2.0 v2', '3.0 v3']);
@@ -497,7 +497,7 @@ test('a store that has lost a batch while the disk was full ends the backend', a
   table.tamper(storedKey(SUMMARY_KEY), before);
   table.failWrites(undefined);
   clock.advance(DISK_FULL_RETRY_MS);
-  await turn();
+  await nextTick();
   expect(failures.map(({ name }) => name)).toEqual(['BackendCorruptError']);
   await backend.close();
 });

@@ -14,7 +14,7 @@ import { entry, indexesOf, METADATA } from '../support/wal-entry.ts';
 const SEGMENT_BYTES = 4096;
 const SEED = Number(process.env['WAL_SPACE_SEED'] ?? 20_260_103);
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextTick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 async function opened(): Promise<{ disk: MemoryDisk; wal: Wal; clock: SimulatedClock; changes: boolean[] }> {
   const disk = new MemoryDisk();
@@ -31,7 +31,7 @@ async function appendUntilShort(wal: Wal): Promise<number> {
   let index = wal.lastIndex;
   while (!wal.isShortOfSpace) {
     await wal.append([entry(++index, 1, 100)]);
-    await turn();
+    await nextTick();
     expect(index, 'it never became short').toBeLessThan(1000);
   }
   return index;
@@ -58,10 +58,10 @@ test('the log is short of space when a file is half full and there is no space f
 
   disk.setFreeBytes(SEGMENT_BYTES);
   clock.advance(SPARE_RETRY_MS - 1);
-  await turn();
+  await nextTick();
   expect(wal.isShortOfSpace).toBe(true);
   clock.advance(1);
-  await turn();
+  await nextTick();
   expect(wal.isShortOfSpace).toBe(false);
   expect(changes).toEqual([true, false]);
   for (let index = last + 6; index <= last + 20; index++) await wal.append([entry(index, 1, 100)]);
@@ -106,7 +106,7 @@ test('a young log on a full disk has most of its small file left for pending wri
   let index = 0;
   while (!wal.isShortOfSpace) {
     await wal.append([large(++index)]);
-    await turn();
+    await nextTick();
   }
   expect(index * 100_000).toBeLessThan(FIRST_BYTES / 4);
   const rest = Array.from({ length: 30 }, (_, at) => large(index + 1 + at));
@@ -124,11 +124,11 @@ test('pending appends wait for space', async () => {
   });
   // One event-loop iteration's calls are one group, larger than a file. It goes into the first, or waits for one of its
   // own.
-  await turn();
+  await nextTick();
   disk.setFreeBytes(1_000_000);
   for (let i = 0; i < 3; i++) {
     clock.advance(SPARE_RETRY_MS);
-    await turn();
+    await nextTick();
   }
   expect(await Promise.all(under)).toHaveLength(100);
   await wal.close();
@@ -140,10 +140,10 @@ test('entries that are larger than the small file after a snapshot wait for spac
   const clock = new SimulatedClock();
   const wal = await Wal.create(disk, '/d', METADATA, { segmentBytes: 2 * FIRST_BYTES, clock });
   await wal.resetTo({ index: 7, term: 1, confState: new Uint8Array(0) });
-  await turn();
+  await nextTick();
   disk.setFreeBytes(0);
   const appended = wal.append([{ ...entry(8), data: new Uint8Array(FIRST_BYTES) }]);
-  await turn();
+  await nextTick();
   disk.setFreeBytes(2 * FIRST_BYTES);
   clock.advance(SPARE_RETRY_MS);
   await appended;
@@ -158,7 +158,7 @@ test('a release frees space', async () => {
   const last = await appendUntilShort(wal);
   await wal.markSnapshot({ index: last, term: 1, confState: new Uint8Array(0) });
   await wal.release(last);
-  await turn();
+  await nextTick();
   expect(wal.isShortOfSpace).toBe(false);
   expect(changes.at(-1)).toBe(false);
   for (let index = last + 1; index <= last + 30; index++) await wal.append([entry(index, 1, 100)]);
@@ -173,10 +173,10 @@ test('closing does not wait for space; the waiting appends fail definitely', asy
     void append(wal, [entry(index, 1, 100)]).then((result) => results.push(result));
     if (index % 5 === 0) for (let tick = 0; tick < 3; tick++) await Promise.resolve();
   }
-  await turn();
+  await nextTick();
   expect(results.length).toBeLessThan(60);
   await wal.close();
-  await turn();
+  await nextTick();
   const written = results.filter((each) => each === 'written').length;
   expect(new Set(results)).toEqual(new Set(['written', 'not written']));
   expect(results).toHaveLength(60);
@@ -190,7 +190,7 @@ test('a log whose file is more than half full prepares the next one when it is o
   for (let index = 1; index <= 15; index++) await wal.append([entry(index, 1, 100)]);
   await wal.close();
   const { wal: again } = await Wal.open(disk, '/d', { segmentBytes: SEGMENT_BYTES });
-  await turn();
+  await nextTick();
   expect(again.isShortOfSpace).toBe(true);
   await again.close();
 });
@@ -209,7 +209,7 @@ test('with a full disk no append fails', async () => {
         const kind = below(random, 20);
         if (kind === 0) disk.setFreeBytes(below(random, 3) === 0 ? 1_000_000 : below(random, SEGMENT_BYTES + 10));
         else if (kind === 1) clock.advance(below(random, SPARE_RETRY_MS));
-        else if (kind === 2) await turn();
+        else if (kind === 2) await nextTick();
         else if (wal.isShortOfSpace) shortAtAll++;
         else {
           const count = 1 + below(random, 3);
@@ -220,12 +220,12 @@ test('with a full disk no append fails', async () => {
         const ticks = below(random, 3) === 0 ? below(random, 30) : 0;
         for (let tick = 0; tick < ticks; tick++) await Promise.resolve();
       }
-      await turn();
+      await nextTick();
       if (open > 0) waited++;
       disk.setFreeBytes(1_000_000);
       for (let i = 0; i < 5; i++) {
         clock.advance(SPARE_RETRY_MS);
-        await turn();
+        await nextTick();
       }
       expect(failures).toEqual([]);
       expect(open).toBe(0);

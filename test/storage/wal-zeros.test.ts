@@ -1,6 +1,6 @@
 /** The next file of a log is made slowly, but in time. */
 
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextTick } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { Wal } from '../../src/storage/wal/wal.ts';
 import { ZEROS_PAUSE_MS } from '../../src/storage/wal/wal-zeros.ts';
@@ -18,7 +18,7 @@ async function halfFull() {
   const append = (megabytes: number): Promise<void> =>
     wal.append([{ type: 'normal', term: 1, index: wal.lastIndex + 1, data: new Uint8Array(megabytes * MB) }]);
   const spareMegabytes = async (): Promise<number> => {
-    for (let turns = 0; turns < 50; turns++) await turn();
+    for (let turns = 0; turns < 50; turns++) await nextTick();
     return (await (await disk.open('/wal/spare-1.tmp')).sizeBytes()) / MB;
   };
   await append(2);

@@ -30,7 +30,7 @@ test('an append is acknowledged after its sync', async () => {
   const second = new Promise<void>((resolve) => setImmediate(resolve))
     .then(() => wal.append([entry(2)]))
     .then(() => done++);
-  for (let turn = 0; turn < 5; turn++) await new Promise<void>((resolve) => setImmediate(resolve));
+  for (let tick = 0; tick < 5; tick++) await new Promise<void>((resolve) => setImmediate(resolve));
   expect(done).toBe(0);
   expect(wal.lastIndex).toBe(0);
   release();
@@ -122,11 +122,11 @@ test('a full disk does not stop the current file; without space for the next one
   disk.setFreeBytes(1000);
   let acknowledged = 0;
   const appends = Array.from({ length: 50 }, async (_, at) => {
-    for (let turn = 0; turn < at; turn++) await new Promise<void>((resolve) => setImmediate(resolve));
+    for (let tick = 0; tick < at; tick++) await new Promise<void>((resolve) => setImmediate(resolve));
     await wal.append([entry(at + 1, 1, 100)]);
     acknowledged++;
   });
-  for (let turn = 0; turn < 100; turn++) await new Promise<void>((resolve) => setImmediate(resolve));
+  for (let tick = 0; tick < 100; tick++) await new Promise<void>((resolve) => setImmediate(resolve));
   expect(acknowledged).toBeGreaterThan(15);
   expect(acknowledged).toBeLessThan(30);
   expect(wal.lastIndex).toBe(acknowledged);

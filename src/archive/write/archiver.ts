@@ -4,7 +4,7 @@
  *     follow       watch -> history writer -> target; starts a new history where the old one cannot be continued
  *     maintain     stores base snapshots, and removes what has expired
  *     probe        reads the cluster's revision, to measure the lag and to know that an idle archive is current
- *     heartbeat    keeps other archivers away, and publishes how far the archive reaches
+ *     heartbeat    locks out other archivers, and publishes how far the archive reaches
  *
  * Once it has started, no failure of the cluster or the target ends it: it retries, and its lag grows.
  */

@@ -72,8 +72,8 @@ export class KnownPeers {
   }
 
   /**
-   * The response to a member that joins. It may ask before its addition can be applied here: in a cluster of two, the
-   * first member may have restarted meanwhile and need the second one's vote.
+   * The response to a member that joins. Its request may arrive before its addition can be applied here: in a cluster
+   * of two, the first member may have restarted meanwhile and need the second one's vote.
    */
   members(): readonly ClusterMember[] {
     const members = this.#membership().list();

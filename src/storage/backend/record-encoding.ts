@@ -16,7 +16,7 @@
 import { assert, type Bytes, copyBytes, EMPTY_BYTES, Slab } from '../../base/index.ts';
 import { quickCrc32c } from '../../codec/index.ts';
 import type { ScannedRecord, StoreMark } from '../../mvcc/index.ts';
-import { mix, recordHash, mainOfKey, subOfKey } from './record-key.ts';
+import { mainOfKey, mix, recordHash, subOfKey } from './record-key.ts';
 import type { AppliedPosition } from './record-source.ts';
 
 /** Must be raised with every change that an older reader would misunderstand. */

@@ -22,7 +22,7 @@ import {
   STATE_KEYS_TO,
   type Summary,
 } from './record-encoding.ts';
-import { recordHash, mainOfKey, RECORD_KEYS_FROM, RECORD_KEYS_TO, recordKey, subOfKey } from './record-key.ts';
+import { mainOfKey, RECORD_KEYS_FROM, RECORD_KEYS_TO, recordHash, recordKey, subOfKey } from './record-key.ts';
 import type { AppliedPosition, Item, RecordSource, TakeRecord } from './record-source.ts';
 import { RecordTotals } from './record-totals.ts';
 
