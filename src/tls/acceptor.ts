@@ -20,7 +20,7 @@ import { type AllowedNames, nameProblem } from './names.ts';
 export const HANDSHAKE_MS_MAX = 10_000;
 
 export interface RejectedConnection {
-  /** 'host:port' of the client. */
+  /** 'host:port' of the client; 'unknown' if it has reset the connection during the handshake. */
   readonly address: string;
   readonly error: string;
 }
@@ -42,6 +42,9 @@ export interface TlsPolicy {
 export const TLS_HANDSHAKE = 0x16;
 const PLAIN_HTTP = /^(?:GET|HEAD|POST|PUT|DELETE|OPTIONS) /;
 const PLAIN_HTTP_RESPONSE = 'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n';
+
+/** Only errors of OpenSSL have a reason. */
+type TlsError = Error & { readonly reason?: string };
 
 /** A connection during its handshake. */
 interface Handshake {
@@ -86,8 +89,10 @@ export class TlsAcceptor {
         this.#reject(connection, `its certificate cannot be judged: ${messageOf(error)}`);
       });
     });
-    this.#server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-      this.#reject(this.#connectionBelow(socket), reasonOf(error));
+    this.#server.on('tlsClientError', (error: TlsError, socket) => {
+      if (socket.remoteAddress !== undefined) this.#reject(connectionOf(socket), reasonOf(error));
+      // A client that sends an alert and resets the connection has no address any more. Its raw socket closes next.
+      else if (error.reason !== undefined) this.#onRejected({ address: 'unknown', error: reasonOf(error) });
     });
   }
 
@@ -165,16 +170,6 @@ export class TlsAcceptor {
     else socket.destroy();
   }
 
-  /** When the client is gone, its socket has no addresses. Then the socket below shows which connection it was. */
-  #connectionBelow(socket: TLSSocket): string {
-    const connection = connectionOf(socket);
-    if (this.#waiting.has(connection)) return connection;
-    // Node has no public name for it.
-    const { _parent: below } = socket as { readonly _parent?: Socket };
-    for (const [other, waiting] of this.#waiting) if (waiting.socket === below) return other;
-    return connection;
-  }
-
   /** Called once for each rejected connection. */
   #reject(connection: string, error: string): void {
     const waiting = this.#leave(connection);
@@ -203,7 +198,7 @@ export function addressOf({ remoteAddress = 'unknown', remotePort = 0 }: Socket)
 }
 
 /** OpenSSL's messages contain line numbers of its source around the reason. */
-function reasonOf(error: NodeJS.ErrnoException & { readonly reason?: string }): string {
+function reasonOf(error: TlsError): string {
   const reason = error.reason ?? error.message;
   return /alert .*(certificate|unknown ca)/.test(reason)
     ? `the client does not accept this certificate: ${reason}`
