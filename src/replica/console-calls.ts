@@ -27,6 +27,7 @@ import {
 import { WATCH_LATENCY_BOUNDS_MS } from '../watch/index.ts';
 import { type CallContext, CallError } from '../wire/index.ts';
 import type { Replica } from './replica.ts';
+import { decodeResponse } from './upstream/connection.ts';
 import { leasesOfEtcd } from './upstream/etcd-leases.ts';
 import { STATUS_METHOD } from './upstream/leader.ts';
 import { decodeRangeResponse, encodeRangeRequest } from './upstream/messages.ts';
@@ -142,19 +143,21 @@ async function etcdAsSeen(upstream: Upstream, call: CallContext): Promise<JsonFi
     throw error;
   });
   const [list, status] = await Promise.all([send(MEMBER_LIST), statusIfPermitted]);
-  const { errors, leader: leaderId } = pb.StatusResponse.decode(status);
+  const { errors, leader: leaderId } = decodeResponse(pb.StatusResponse, status);
   const leader = uint64Of(leaderId);
   const raised = Array.from(errors.join('\n').matchAll(ALARM), ([, id, type = '']) => ({
     id,
     type: type.toLowerCase(),
   }));
-  const members = pb.MemberListResponse.decode(list).members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => {
-    const id = uint64Of(ID);
-    const role = id === leader ? 'leader' : isLearner === true ? 'learner' : 'follower';
-    const urls = { peerUrls: peerURLs, clientUrls: clientURLs };
-    const alarms = raised.filter((alarm) => alarm.id === String(id)).map(({ type }) => type);
-    return { id: id.toString(16), name, role, ...urls, alarms, isReachable: 'unknown' };
-  });
+  const members = decodeResponse(pb.MemberListResponse, list).members.map(
+    ({ ID, name, peerURLs, clientURLs, isLearner }) => {
+      const id = uint64Of(ID);
+      const role = id === leader ? 'leader' : isLearner === true ? 'learner' : 'follower';
+      const urls = { peerUrls: peerURLs, clientUrls: clientURLs };
+      const alarms = raised.filter((alarm) => alarm.id === String(id)).map(({ type }) => type);
+      return { id: id.toString(16), name, role, ...urls, alarms, isReachable: 'unknown' };
+    },
+  );
   return { leader: leader === 0n ? '' : leader.toString(16), members };
 }
 

@@ -83,3 +83,17 @@ test('reads, watches and transactions are served where their keys are', async ()
   // A revision without changes to the copied keys arrives too.
   expect((await client.get('/a/1', { revision })).revision).toBe(revision);
 });
+
+test('large responses of the upstream arrive whole, through gRPC and as JSON', async () => {
+  await using upstream = await running(UPSTREAM, takePorts(2));
+  await using replica = await running(replicaOf([upstream.server.endpoint], ['--prefix=/a/']), takePorts(2));
+  await using client = connect({ endpoints: [replica.server.endpoint] });
+  const value = 'v'.repeat(1024 * 1024);
+  await client.put('/b/1', value);
+  expect((await client.get('/b/1')).kvs[0]?.value.length).toBe(value.length);
+  const response = await fetch(`http://${replica.server.endpoint}/v3/kv/put`, {
+    method: 'POST',
+    body: JSON.stringify({ key: btoa('/b/1'), value: '', prev_kv: true }),
+  });
+  expect(await response.json()).toMatchObject({ prev_kv: { value: btoa(value) } });
+});

@@ -15,7 +15,7 @@ import { type Clock, EMPTY_BYTES, ERRORS, type ErrorCode } from '../../base/inde
 import { etcdserverpb } from '../../gen/etcd.js';
 import { GUARD_TABLE } from '../../rpc/index.ts';
 import { type CallContext, CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
-import { callUnary, isUnavailable, type UpstreamConnection } from '../upstream/connection.ts';
+import { callUnary, decodeResponse, isUnavailable, type UpstreamConnection } from '../upstream/connection.ts';
 
 const PLACEHOLDER = 'nobody';
 const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
@@ -66,7 +66,8 @@ export class CallerIdentity {
 export async function rejectsPlaceholder(connection: UpstreamConnection, clock: Clock): Promise<boolean> {
   try {
     const options = { clock, timeoutMs: STATUS_MS_MAX, metadata: NO_METADATA };
-    const { version } = etcdserverpb.StatusResponse.decode(
+    const { version } = decodeResponse(
+      etcdserverpb.StatusResponse,
       await callUnary(connection, STATUS_METHOD, EMPTY_BYTES, options),
     );
     const [, minor = '', patch] = /^(\d+\.\d+)\.(\d+)/.exec(version) ?? [];

@@ -12,7 +12,7 @@ import { type Bytes, EMPTY_BYTES, type KeyRange, keyOf, RangeSet, rangeOf } from
 import { encodeMessage } from '../../codec/index.ts';
 import { authpb, etcdserverpb as pb } from '../../gen/etcd.js';
 import { CallError, type CallMetadata } from '../../wire/index.ts';
-import { isUnavailable } from '../upstream/connection.ts';
+import { decodeResponse, isUnavailable } from '../upstream/connection.ts';
 import { EVERYTHING } from '../upstream/messages.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 
@@ -56,7 +56,7 @@ export class UserReview {
     const own = claimsOf((await this.#upstream.token()) ?? '');
     if (own !== undefined) return own.revision;
     const status = await unlessRejected(this.#upstream.call(AUTH_STATUS, EMPTY_BYTES));
-    return status && Number(pb.AuthStatusResponse.decode(status).authRevision);
+    return status && Number(decodeResponse(pb.AuthStatusResponse, status).authRevision);
   }
 
   /** The keys that the user may read; undefined if that cannot be found out, or if the user is gone. */
@@ -70,11 +70,15 @@ export class UserReview {
 }
 
 async function readableBy(name: string, call: SendRequest): Promise<RangeSet> {
-  const { roles } = pb.AuthUserGetResponse.decode(await call(USER_GET, encodeMessage(pb.AuthUserGetRequest, { name })));
+  const { roles } = decodeResponse(
+    pb.AuthUserGetResponse,
+    await call(USER_GET, encodeMessage(pb.AuthUserGetRequest, { name })),
+  );
   if (roles.includes('root')) return new RangeSet([EVERYTHING]);
   const ranges: KeyRange[] = [];
   for (const role of roles) {
-    const { perm } = pb.AuthRoleGetResponse.decode(
+    const { perm } = decodeResponse(
+      pb.AuthRoleGetResponse,
       await call(ROLE_GET, encodeMessage(pb.AuthRoleGetRequest, { role })),
     );
     for (const { permType, key, range_end: end } of perm) {

@@ -17,6 +17,7 @@ import { rejectsPlaceholder, withoutPlaceholder } from '../auth/identity.ts';
 import {
   type ConnectionCall,
   isUnavailable,
+  MalformedResponseError,
   type OpenUpstream,
   type UpstreamConnection,
   type WireConnection,
@@ -101,6 +102,7 @@ export class UpstreamChannel implements UpstreamConnection {
     return { ...problem, endpoint: this.route.endpoint };
   }
 
+  /** If the listener throws MalformedResponseError for a message, the call ends with that status. */
   call(path: string, listener: CallListener, metadata?: CallMetadata): ConnectionCall {
     const { route } = this;
     const call = this.#wire.call(
@@ -108,8 +110,21 @@ export class UpstreamChannel implements UpstreamConnection {
       {
         message: (bytes) => {
           route.received();
-          listener.message(bytes);
+          try {
+            listener.message(bytes);
+          } catch (error) {
+            if (!(error instanceof MalformedResponseError)) throw error;
+            call.cancel();
+            untrack();
+            listener.ended(error.status);
+          }
         },
+        ...(listener.streamed && {
+          streamed: (message, head) => {
+            route.received();
+            listener.streamed?.(message, head);
+          },
+        }),
         writable: () => listener.writable?.(),
         ended: (status) => {
           untrack();

@@ -1,6 +1,6 @@
 /** A connection to the upstream as the rest of the replica sees it, and the ways to make a call on it. */
 
-import { type Bytes, type Clock, Status } from '../../base/index.ts';
+import { type Bytes, type Clock, messageOf, Status } from '../../base/index.ts';
 import { CallError, type CallListener, type CallMetadata, type ClientCall } from '../../wire/index.ts';
 
 export interface UpstreamConnection {
@@ -34,6 +34,22 @@ export function isUnavailable(error: CallError): boolean {
 export class NoResponseError extends CallError {
   constructor(timeoutMs: number) {
     super({ code: Status.unavailable, message: `the upstream has not answered in ${timeoutMs} ms` });
+  }
+}
+
+/** A message that no member would send. It counts as unavailable, because another endpoint may be sound. */
+export class MalformedResponseError extends CallError {
+  constructor(problem: string) {
+    super({ code: Status.unavailable, message: `the upstream has sent a malformed message: ${problem}` });
+  }
+}
+
+/** Decodes a message of the upstream. Throws MalformedResponseError. */
+export function decodeResponse<T>(type: { decode(bytes: Bytes): T }, bytes: Bytes): T {
+  try {
+    return type.decode(bytes);
+  } catch (error) {
+    throw new MalformedResponseError(messageOf(error));
   }
 }
 

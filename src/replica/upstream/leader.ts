@@ -7,6 +7,7 @@ import { type Bytes, EMPTY_BYTES } from '../../base/index.ts';
 import { uint64Of } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import { type CallContext, CallError } from '../../wire/index.ts';
+import { decodeResponse } from './connection.ts';
 import type { Upstream } from './upstream.ts';
 
 export const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
@@ -40,6 +41,6 @@ export class UpstreamLeader {
   }
 
   #read(status: Bytes): void {
-    this.id = uint64Of(pb.StatusResponse.decode(status).leader);
+    this.id = uint64Of(decodeResponse(pb.StatusResponse, status).leader);
   }
 }

@@ -5,7 +5,7 @@ import { NO_TOKEN, TokenCache } from '../../failover/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { CallError } from '../../wire/index.ts';
 import { REQUIRE_LEADER } from './channel.ts';
-import { callUnary, type UpstreamConnection } from './connection.ts';
+import { callUnary, decodeResponse, type UpstreamConnection } from './connection.ts';
 
 export interface UpstreamUser {
   readonly name: string;
@@ -60,7 +60,9 @@ export class Login {
     const request = etcdserverpb.AuthenticateRequest.encode({ name: this.#credentials.name, password }).finish();
     // Without a leader the login would wait, and then fail with an error that depends on etcd's version.
     const options = { clock: this.#clock, timeoutMs: LOGIN_MS_MAX, metadata: REQUIRE_LEADER };
-    return etcdserverpb.AuthenticateResponse.decode(await callUnary(connection, AUTHENTICATE_METHOD, request, options))
-      .token;
+    return decodeResponse(
+      etcdserverpb.AuthenticateResponse,
+      await callUnary(connection, AUTHENTICATE_METHOD, request, options),
+    ).token;
   }
 }

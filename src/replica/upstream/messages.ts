@@ -1,12 +1,14 @@
 /**
  * The messages that a replica exchanges with its upstream. Requests use the generated codecs. Responses that carry keys
- * are decoded by hand, because every change of the cluster passes through here.
+ * are decoded by hand, because every change of the cluster passes through here. The decoders of responses throw
+ * MalformedResponseError.
  */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, KEY_INFINITY, type KeyRange } from '../../base/index.ts';
-import { encodeMessage, ProtoReader } from '../../codec/index.ts';
+import { encodeMessage, ProtocolError, ProtoReader } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import { decodeKeyValue, type KeyValue } from '../../mvcc/index.ts';
+import { decodeResponse } from './connection.ts';
 
 export interface UpstreamHeader {
   readonly clusterId: bigint;
@@ -70,12 +72,18 @@ export function encodeWatchCreate(from: number): Bytes {
 }
 
 /** Decodes the header of any response that has it as its first field. Nearly all do. */
-export function decodeHeader(bytes: Bytes): UpstreamHeader {
+export const decodeHeader = (bytes: Bytes): UpstreamHeader => decodeResponse({ decode: parseHeader }, bytes);
+
+export const decodeRangeResponse = (bytes: Bytes): UpstreamRange => decodeResponse({ decode: parseRange }, bytes);
+
+export const decodeWatchResponse = (bytes: Bytes): ParsedWatchResponse => decodeResponse({ decode: parseWatch }, bytes);
+
+function parseHeader(bytes: Bytes): UpstreamHeader {
   const reader = new ProtoReader(bytes);
   return reader.next() && reader.field === 1 ? readHeader(reader.message()) : NO_HEADER;
 }
 
-export function decodeRangeResponse(bytes: Bytes): UpstreamRange {
+function parseRange(bytes: Bytes): UpstreamRange {
   const response = { header: NO_HEADER, kvs: [] as KeyValue[], more: false, count: 0 };
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
@@ -88,7 +96,7 @@ export function decodeRangeResponse(bytes: Bytes): UpstreamRange {
   return response;
 }
 
-export function decodeWatchResponse(bytes: Bytes): ParsedWatchResponse {
+function parseWatch(bytes: Bytes): ParsedWatchResponse {
   const spans: { revision: number; from: number; to: number; count: number }[] = [];
   const head = { revision: 0, watchId: 0, created: false, canceled: false, compactRevision: 0, reason: '' };
   let isFragment = false;
@@ -132,11 +140,22 @@ export function* decodeEvents(spans: readonly EventSpan[]): Generator<KeyValue, 
   }
 }
 
-/** Event { kv = 2 { mod_revision = 3 } } */
+/**
+ * Event { kv = 2 { mod_revision = 3 } }. It reads the whole KeyValue, so that a malformed one is found before a part of
+ * its revision is stored.
+ */
 function revisionOfEvent(event: ProtoReader): number {
   if (!seek(event, 2)) return 0;
   const kv = event.message();
-  return seek(kv, 3) ? kv.number() : 0;
+  let revision = 0;
+  while (kv.next()) {
+    if (kv.field === 3) revision = kv.number();
+    else if (kv.field === 2 || kv.field === 4) kv.number();
+    else if (kv.field === 1 || kv.field === 5) kv.bytes();
+    else if (kv.field === 6) kv.bigint();
+    else throw new ProtocolError(`a KeyValue with the unknown field ${kv.field}`);
+  }
+  return revision;
 }
 
 /** Advances to a field. Returns false if the message does not have it. */

@@ -7,7 +7,7 @@ import { type Bytes, Fifo, Status } from '../../base/index.ts';
 import type { KeyValue } from '../../mvcc/index.ts';
 import { REPLICA_METADATA } from '../../rpc/index.ts';
 import { CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
-import type { ConnectionCall, UpstreamConnection } from './connection.ts';
+import { type ConnectionCall, MalformedResponseError, type UpstreamConnection } from './connection.ts';
 import { decodeEvents, decodeWatchResponse, type EventSpan, encodeWatchCreate } from './messages.ts';
 import { type Upstream, WATCH_METHOD } from './upstream.ts';
 
@@ -137,6 +137,8 @@ export class UpstreamWatch {
     this.#isCreated ||= created;
     for (const span of spans) {
       if (this.#open?.main !== span.revision) this.#finishRevision();
+      if (span.revision <= this.newest)
+        throw new MalformedResponseError(`an event of revision ${span.revision} after revision ${this.newest}`);
       (this.#open ??= new UpstreamRevision(span.revision)).add(span);
     }
     if (!isFragment) this.#finishRevision();

@@ -3,10 +3,11 @@
  * the upstream assigns its own, and joins fragments, because nothing may be sent between them.
  */
 
-import { type Bytes, Fifo, present } from '../../base/index.ts';
+import { type Bytes, Fifo } from '../../base/index.ts';
 import { joined } from '../../codec/index.ts';
 import { ALL_WATCHERS } from '../../watch/index.ts';
 import type { CallContext, CallStatus, DuplexHandler, DuplexStream, Message } from '../../wire/index.ts';
+import { MalformedResponseError } from '../upstream/connection.ts';
 import { decodeWatchResponse, type ParsedWatchResponse } from '../upstream/messages.ts';
 import { NestedCall, RequestSource } from './nested-call.ts';
 import { cancelRequest, PROGRESS_REQUEST } from './watch-messages.ts';
@@ -140,8 +141,10 @@ export class UpstreamStream<W extends object> extends RequestSource implements D
       if (watcher !== undefined || watchId === ALL_WATCHERS) this.#owner.received({ watcher, fragments, response });
       return;
     }
-    const watcher = present(this.#creating.shift(), 'a create request for each response');
-    if (canceled) {
+    const watcher = this.#creating.shift();
+    if (watcher === undefined) {
+      this.fail(new MalformedResponseError('it has created a watcher that was not requested'));
+    } else if (canceled) {
       if (this.has(watcher)) this.#owner.received({ watcher, fragments, response });
     } else if (this.has(watcher)) {
       this.#idOf.set(watcher, watchId);

@@ -3,6 +3,7 @@
 import type { Bytes } from '../../base/index.ts';
 import { byteAt, type EncodedMessage, encodeMessage, ProtoReader } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
+import { decodeResponse } from '../upstream/connection.ts';
 
 // Fields and tags of a WatchResponse: proto/rpc.proto.
 const WATCH_ID_FIELD = 2;
@@ -36,7 +37,7 @@ export function withWatchId(response: Bytes, watchId: number): EncodedMessage {
 
 /** Turns the rejection of a create request into the cancellation of a watcher that the client already has. */
 export function asCancellation(rejection: Bytes, watchId: number): Bytes {
-  const { header, cancel_reason } = pb.WatchResponse.decode(rejection);
+  const { header, cancel_reason } = decodeResponse(pb.WatchResponse, rejection);
   return encodeMessage(pb.WatchResponse, { header, watch_id: watchId, canceled: true, cancel_reason });
 }
 

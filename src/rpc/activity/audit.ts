@@ -12,13 +12,13 @@ import {
   rangeOf,
   Status,
 } from '../../base/index.ts';
-import { decodeWatchRequest, joined, ProtocolError, uint64Of } from '../../codec/index.ts';
+import { decodeWatchRequest, ProtocolError, uint64Of } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import type { EndedLease } from '../../node/index.ts';
 import { type Call, type CallContext, type CallStatus, type Interceptor, type Message, OK } from '../../wire/index.ts';
 import type { JsonHandler } from '../http/console/json-call.ts';
 import { callerFields, isDenial, resultFields, subjectFields } from './audit-line.ts';
-import { numberField, revisionOf } from './peek.ts';
+import { decoded, numberField, revisionOf } from './peek.ts';
 import { mayChange, type Subject, shortNameOf, subjectReader } from './subject.ts';
 import { type StreamTap, statusOfError, tapStreams, tapUnary } from './tap.ts';
 
@@ -158,11 +158,10 @@ const ignore = (): void => undefined;
 /** The server chooses the id of a new lease or member, so it is in the response. */
 function withAssignedId(name: string, subject: Subject, response: Message | undefined): Subject {
   if (response === undefined || (name !== 'LeaseGrant' && name !== 'MemberAdd')) return subject;
-  const bytes = joined(response);
   const assigned =
     name === 'LeaseGrant'
-      ? { lease: uint64Of(pb.LeaseGrantResponse.decode(bytes).ID).toString(16) }
-      : { member: uint64Of(pb.MemberAddResponse.decode(bytes).member?.ID).toString(16) };
+      ? { lease: uint64Of(decoded(pb.LeaseGrantResponse, response)?.ID).toString(16) }
+      : { member: uint64Of(decoded(pb.MemberAddResponse, response)?.member?.ID).toString(16) };
   return { ...subject, details: { ...subject.details, ...assigned } };
 }
 
@@ -186,7 +185,7 @@ function watchTap(
     sent: (message) => {
       const range = numberField(message, CREATED) === 1 ? pending.shift() : undefined;
       if (range === undefined) return;
-      const { canceled, cancel_reason: reason } = pb.WatchResponse.decode(joined(message));
+      const { canceled, cancel_reason: reason = '' } = decoded(pb.WatchResponse, message) ?? {};
       created(range, canceled ? { code: Status.invalidArgument, message: reason } : OK, revisionOf(message));
     },
   };

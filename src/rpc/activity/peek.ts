@@ -1,10 +1,11 @@
 /**
  * Reads the first fields of an encoded response in place. A response may be in fragments and of any size, and this runs
- * for every message, so nothing is joined or decoded. It relies on fields being in ascending order, as etcd and this
- * server write them.
+ * for every message, so nothing is joined or decoded, except by `decoded`. It relies on fields being in ascending
+ * order, as etcd and this server write them.
  */
 
-import { byteAt } from '../../codec/index.ts';
+import type { Bytes } from '../../base/index.ts';
+import { byteAt, joined } from '../../codec/index.ts';
 import type { Message } from '../../wire/index.ts';
 
 const HEADER_TAG = 0x0a;
@@ -30,6 +31,16 @@ export function hashOfField(message: Message, field: number): number {
     hash = Math.imul(hash ^ byteAt(message, at), 0x0100_0193);
   }
   return hash >>> 2;
+}
+
+/** A whole, small response. Undefined if it is malformed: a replica passes on whatever its upstream sends. */
+export function decoded<T>(type: { decode(bytes: Bytes): T }, message: Message): T | undefined {
+  try {
+    return type.decode(joined(message));
+  } catch {
+    // The client gets the same bytes, and reports the error.
+    return undefined;
+  }
 }
 
 /** A header is shorter than 128 bytes, so its length is one byte. */

@@ -4,10 +4,10 @@
  */
 
 import { EMPTY_BYTES } from '../../base/index.ts';
-import { joined } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import type { CallContext, Interceptor } from '../../wire/index.ts';
 import { tokenOf } from '../auth/callers.ts';
+import { decoded } from './peek.ts';
 import { subjectReader } from './subject.ts';
 import { tapUnary } from './tap.ts';
 
@@ -29,8 +29,8 @@ export class TokenUsers {
       next,
       () => undefined,
       ({ request }, _begun, _status, response) => {
-        if (response === undefined) return;
-        const { token } = pb.AuthenticateResponse.decode(joined(response));
+        const token = response && decoded(pb.AuthenticateResponse, response)?.token;
+        if (token === undefined) return;
         this.#users.set(token, nameIn(request ?? EMPTY_BYTES).slice(0, NAME_LENGTH_MAX));
         const [oldest = ''] = this.#users.keys();
         if (this.#users.size > TOKENS_MAX) this.#users.delete(oldest);
