@@ -140,7 +140,7 @@ describe.skipIf(!hasCompose())('docker compose', { timeout: TEST_WITHIN_MS }, ()
     expect(await compose('exec', '-T', 'n1', 'node', '-e', tries)).toBe('1000 EROFS 0000000000000000');
     // Process 1 is the member itself: nothing stands between it and a signal.
     const first =
-      "console.log(require('node:fs').readFileSync('/proc/1/cmdline', 'latin1').split('\\0').slice(0, 3).join(' '))";
+      "console.log(require('node:fs').readFileSync('/proc/1/cmdline', 'latin1').split('\\0').slice(0, 5).join(' '))";
     expect(await compose('exec', '-T', 'n1', 'node', '-e', first)).toBe(
       'node --v8-pool-size=0 --max-semi-space-size=16 --heap-growing-percent=300 /opt/watchraft/dist/cli/main.js',
     );
