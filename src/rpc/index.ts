@@ -5,8 +5,9 @@
  */
 
 export type { ClientReport } from './activity/account.ts';
-export { Accounting, type ClientsReport, type ExpensiveRequest } from './activity/accounting.ts';
+export { Accounting, type ClientsReport } from './activity/accounting.ts';
 export { Audit } from './activity/audit.ts';
+export type { ExpensiveRequest } from './activity/expensive-requests.ts';
 export { TokenUsers } from './activity/token-users.ts';
 export { Callers } from './auth/callers.ts';
 export { GUARD_TABLE } from './auth/guard.ts';

@@ -18,7 +18,8 @@ import {
 } from '../../base/index.ts';
 import { lengthOf } from '../../codec/index.ts';
 import type { Call, CallContext, CallStatus, Interceptor, Message } from '../../wire/index.ts';
-import { Account, type ClientName, type ClientReport, idOf, METHOD_NAMES, MINUTE_MS, MINUTES } from './account.ts';
+import { Account, type ClientName, type ClientReport, idOf, METHOD_NAMES } from './account.ts';
+import { costOf, type ExpensiveRequest, ExpensiveRequests } from './expensive-requests.ts';
 import { hashOfField, numberField } from './peek.ts';
 import { type SubjectReader, shortNameOf, subjectReader } from './subject.ts';
 import { type StreamTap, tapStreams, tapUnary } from './tap.ts';
@@ -32,13 +33,10 @@ const LEASES_MAX = 16_384;
 /** While the table of leases is full, expired ones are looked for this often. */
 const LEASE_SWEEP_MS = 10_000;
 const CLIENTS_REPORTED_MAX = 100;
-const EXPENSIVE_MAX = 10;
 /** Requests of a stream that may wait for its account. */
 const EARLY_MAX = 16;
 /** Names and keys are cut to this length. */
 const TEXT_LENGTH_MAX = 256;
-/** For the cost of a request, so many bytes count like a millisecond. */
-const BYTES_PER_MS = 100_000;
 
 /** Their duration says nothing about load: they wait for other clients. */
 const WAITING: ReadonlySet<string> = new Set(['Lock', 'Campaign', 'Observe', 'HealthWatch', 'Watch', 'LeaseKeepAlive']);
@@ -49,18 +47,6 @@ const LEASE_ID = 2;
 const LEASE_TTL = 3;
 const CREATED = 3;
 const CANCELED = 4;
-
-export interface ExpensiveRequest extends ClientName {
-  readonly method: string;
-  /** The range of its first operation, as in etcd's API. */
-  readonly key: Key;
-  readonly rangeEnd: Key;
-  readonly latencyMs: number;
-  readonly bytesIn: number;
-  readonly bytesOut: number;
-  /** Milliseconds since 1970. */
-  readonly time: number;
-}
 
 export interface ClientsReport {
   /** Clients with an account. Only the busiest are listed. */
@@ -90,14 +76,6 @@ interface ConnectionAccount {
   readonly account: Account;
 }
 
-interface ExpensiveOfMinute {
-  readonly minute: number;
-  /** The most expensive first. */
-  readonly requests: ExpensiveRequest[];
-  /** What a request must cost to get in. */
-  threshold: number;
-}
-
 export class Accounting {
   readonly #options: AccountingOptions;
   readonly #accounts = new Map<string, Account>();
@@ -106,8 +84,7 @@ export class Accounting {
   /** By the hash of a lease's id: who has granted or renewed it last. */
   readonly #leases = new Map<number, { holder: string; endsAt: number }>();
   #leasesSweptAt = Number.NEGATIVE_INFINITY;
-  /** The newest minute first. */
-  #expensive: ExpensiveOfMinute[] = [];
+  readonly #expensive = new ExpensiveRequests();
 
   constructor(options: AccountingOptions) {
     this.#options = options;
@@ -146,9 +123,7 @@ export class Accounting {
       .filter(({ weight }) => weight > 0)
       .sort((a, b) => b.rate - a.rate || b.weight - a.weight);
     const clients = active.slice(0, CLIENTS_REPORTED_MAX).map(({ account }) => account.report(now, leasesOf(account)));
-    const recent = this.#expensive.filter(({ minute }) => minute > Math.floor(now / MINUTE_MS) - MINUTES);
-    const expensive = recent.flatMap(({ requests }) => requests).sort(byCost);
-    return { total: active.length, clients, expensive: expensive.slice(0, EXPENSIVE_MAX) };
+    return { total: active.length, clients, expensive: this.#expensive.list(now) };
   }
 
   /** Each message of the client counts as a request. */
@@ -201,10 +176,9 @@ export class Accounting {
       const key = method.subjectOf(request).keys[0]?.range.key;
       account.sample(now, key === undefined ? undefined : cutKey(key));
     }
-    const list = this.#expensiveOf(Math.floor(now / MINUTE_MS));
-    if (costOf(latencyMs, request.length + bytesOut) <= list.threshold) return;
+    if (!this.#expensive.admits(now, account.id, method.name, costOf(latencyMs, request.length + bytesOut))) return;
     const { key = '', end = '' } = method.subjectOf(request).keys[0]?.range ?? {};
-    list.requests.push({
+    this.#expensive.add(now, account.id, {
       ...account.name,
       method: method.name,
       key: cutKey(key),
@@ -214,16 +188,6 @@ export class Accounting {
       bytesOut,
       time: this.#options.clock.wall(),
     });
-    const [dropped] = list.requests.sort(byCost).splice(EXPENSIVE_MAX);
-    if (dropped !== undefined) list.threshold = costOf(dropped.latencyMs, dropped.bytesIn + dropped.bytesOut);
-  }
-
-  #expensiveOf(minute: number): ExpensiveOfMinute {
-    const newest = this.#expensive[0];
-    if (newest?.minute === minute) return newest;
-    const list = { minute, requests: [], threshold: -1 };
-    this.#expensive = [list, ...this.#expensive.slice(0, MINUTES - 1)];
-    return list;
   }
 
   #accountOf(call: CallContext, now: number): Account {
@@ -292,11 +256,6 @@ export class Accounting {
 
 /** Clients end their streams by cancelling them. */
 const isFailure = ({ code }: CallStatus): boolean => code !== Status.ok && code !== Status.canceled;
-
-const costOf = (latencyMs: number, bytes: number): number => latencyMs + bytes / BYTES_PER_MS;
-
-const byCost = (a: ExpensiveRequest, b: ExpensiveRequest): number =>
-  costOf(b.latencyMs, b.bytesIn + b.bytesOut) - costOf(a.latencyMs, a.bytesIn + a.bytesOut);
 
 // These copy, because a slice of a string keeps all of it in memory.
 const cutKey = (key: Key): Key => keyOf(bytesOf(key.slice(0, TEXT_LENGTH_MAX)));

@@ -84,7 +84,24 @@ test('the client that is busy now comes first, with its rate and the prefix of m
   expect(first).toMatchObject({ address: '10.0.0.2', prefix: '/flood/jobs/' });
   expect(first?.requestsPerSecond).toBeCloseTo(100, -1);
   expect(second).toMatchObject({ address: '10.0.0.1', requests: 5000 });
-  expect(accounting.report().expensive).toHaveLength(10);
+});
+
+test('the many slow puts of one group commit do not hide other expensive requests', () => {
+  const { time, accounting, call } = setUp();
+  const taking = (method: string, from: string, ms: number): void =>
+    void call(method, from, putOf('k'), () => {
+      time.now += ms;
+      return new Uint8Array(0);
+    });
+  const listed = (): string[] => accounting.report().expensive.map(({ method, latencyMs }) => `${method} ${latencyMs}`);
+  taking('Range', '10.0.0.1:1', 20);
+  for (let i = 0; i < 50; i++) taking('Put', '10.0.0.1:1', 100 + i);
+  time.now += 60_000;
+  taking('Put', '10.0.0.1:1', 200);
+  taking('Put', '10.0.0.2:1', 30);
+  expect(listed()).toEqual(['Put 200', 'Put 149', 'Put 148', 'Put 30', 'Range 20']);
+  for (let i = 0; i < 20; i++) taking('Put', `10.0.1.${i}:1`, 300 + i);
+  expect(listed()).toEqual(Array.from({ length: 10 }, (_, i) => `Put ${319 - i}`));
 });
 
 test('any number of clients get a fixed number of accounts; a busy one keeps its own, and no request is lost', () => {
