@@ -96,6 +96,9 @@ export class StoreComparison {
     const { revision } = node;
     const ids = node.members().map(({ id }) => id);
     const hashes = await Promise.all(ids.map(async (id) => [id, await this.#hashOf(id, revision)] as const));
+    const members = hashes.flatMap(([id, hash]) => (hash === undefined ? [raftId(id)] : []));
+    if (members.length > 0)
+      this.#options.logger.warn('members without a hash are left out of the comparison', { members });
     return differing(node.memberId, new Map(hashes));
   }
 
@@ -103,7 +106,7 @@ export class StoreComparison {
   async #hashOf(id: bigint, revision: number): Promise<StoreHash | undefined> {
     const { clock, node, transport } = this.#options;
     for (let polls = 0; polls < POLLS_MAX && node.isLeader; polls++) {
-      // An unreachable member is left out. The transport logs lost connections.
+      // The transport logs lost connections.
       const response = decodePeerResponse(
         id === node.memberId
           ? this.respond(revision)
