@@ -116,6 +116,8 @@ test('an earlier base stands in for a corrupt one, with a warning', async () => 
   expect(out).toContain('Users and roles are those of the base snapshot at revision 3 (');
   expect(await restoredState(directory, [archive, '--at-revision=8'])).toEqual(expectedAt(8));
   expect((await command(['snapshot', 'restore', archive, '--to-file', path])).err).toContain('point.db exists');
+  const below = await command(['snapshot', 'restore', archive, '--to-file', join(directory, 'no/point.db')]);
+  expect(below.err).toContain(`there is no directory ${join(directory, 'no')}`);
 });
 
 test('every changed byte, every truncation and a wrong name are noticed', () => {

@@ -55,6 +55,7 @@ export async function buildSnapshot(
 /** Creates `path` only when the snapshot is complete. */
 export async function saveSnapshot(request: ArchiveRestore, path: string, bump: number, io: ProgramIo): Promise<void> {
   if (existsSync(path)) throw new Error(`${path} exists`);
+  if (!existsSync(dirname(path))) throw new Error(`--to-file: there is no directory ${dirname(path)}`);
   // etcdctl snapshot save uses the same suffix.
   const part = `${path}.part`;
   const handle = await open(part, 'w+', 0o600);
