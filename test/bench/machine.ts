@@ -2,7 +2,8 @@
 
 import { execFileSync } from 'node:child_process';
 import { statfsSync } from 'node:fs';
-import { cpus, loadavg, release, totalmem } from 'node:os';
+import { cpus, release, totalmem } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Magic numbers of file systems, of Linux's statfs(2). */
 const FILE_SYSTEMS: Readonly<Record<number, string>> = {
@@ -13,16 +14,20 @@ const FILE_SYSTEMS: Readonly<Record<number, string>> = {
   0x794c7630: 'overlayfs',
 };
 
-/** Above this before the bench has begun, others use the cores, and throughput and latencies say little. */
-const LOAD_QUIET_MAX = 0.7;
+/** With more busy cores before the bench has begun, throughput and latencies say little. */
+const BUSY_CORES_MAX = 0.3;
+const BUSY_SAMPLE_MS = 1000;
 
-/** How many processes ran or waited for a core, on average over the last minute. */
-export function loadAverage(): number {
-  return loadavg()[0] ?? 0;
+/** How many cores are in use now. The load average would still show the previous run. */
+export async function busyCores(): Promise<number> {
+  const busyMs = (): number => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0);
+  const before = busyMs();
+  await sleep(BUSY_SAMPLE_MS);
+  return (busyMs() - before) / BUSY_SAMPLE_MS;
 }
 
-/** `loadBefore` is the load average before anything was started. */
-export function describeMachine(directory: string, isPinned: boolean, loadBefore: number): string {
+/** `busyBefore` is the number of busy cores before anything was started. */
+export function describeMachine(directory: string, isPinned: boolean, busyBefore: number): string {
   const type = statfsSync(directory).type;
   const cores = isPinned ? 'each server pinned to one' : 'nothing pinned';
   return [
@@ -33,7 +38,7 @@ export function describeMachine(directory: string, isPinned: boolean, loadBefore
     `${Math.round(totalmem() / 1e9)} GB`,
     `Linux ${release()}`,
     `data on ${FILE_SYSTEMS[type] ?? `a file system of type ${type.toString(16)}`}`,
-    `load average before ${loadBefore.toFixed(1)}${loadBefore > LOAD_QUIET_MAX ? ', **so others were using the machine meanwhile**' : ''}`,
+    ...(busyBefore > BUSY_CORES_MAX ? [`**other processes were using ${busyBefore.toFixed(1)} cores**`] : []),
   ].join('; ');
 }
 

@@ -14,7 +14,7 @@ import { parseArgs } from 'node:util';
 import { parsedOrUsage, wholeNumber } from '../../cluster/process/index.ts';
 import { Bench, type BenchOptions } from './bench.ts';
 import { hasH2Load } from './load-h2load.ts';
-import { describeMachine, loadAverage } from './machine.ts';
+import { busyCores, describeMachine } from './machine.ts';
 import { pageOf, rowsOf, tableOf, timesOf, withTable } from './report.ts';
 import type { Work } from './work.ts';
 import { archive } from './work-archive.ts';
@@ -149,10 +149,10 @@ execFileSync('etcd', ['--version'], { stdio: 'ignore' });
 // Finds out now, and not after the measurement, whether the page has marks for the table.
 if (values.write) withTable(readFileSync(RESULTS, 'utf8'), '', values.only);
 
-const loadBefore = loadAverage();
+const busyBefore = await busyCores();
 const { samples, failures, seconds, isPinned } = await new Bench(options).run();
 const rows = rowsOf(samples);
-const machine = `${describeMachine(options.directory, isPinned, loadBefore)}; rounds: ${roundsAtMost()}.`;
+const machine = `${describeMachine(options.directory, isPinned, busyBefore)}; rounds: ${roundsAtMost()}.`;
 const titles = [...new Set(rows.map(({ title }) => title))];
 const tables = titles.map((title) => `${title}\n${tableOf(rows.filter((row) => row.title === title))}`);
 process.stdout.write(`\n${machine}\n\n${tables.join('\n')}\n${timesOf(seconds)}\n`);
