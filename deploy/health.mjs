@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * Is the member ready? Asks its /readyz, which reads through the cluster: ready means that there is a leader and a quorum.
+ * Probes the member's /readyz, which makes a linearizable read. So ready means that there is a leader and a quorum.
  *
  *     node health.mjs                          now: exit code 0 or 1, and the reason on stdout
  *     node health.mjs --wait 90                until it is, for at most 90 seconds
@@ -55,7 +55,7 @@ function runningMember() {
   return { argv: [], environment: process.env };
 }
 
-/** Where to ask, and what to show there. */
+/** The address to probe, and the certificate to present. */
 async function target() {
   if (positionals[0] !== undefined) {
     const { protocol, hostname, port } = new URL(positionals[0]);
@@ -94,7 +94,7 @@ async function problem() {
         });
         response.on('end', () => resolve(response.statusCode === 200 ? undefined : `${response.statusCode}: ${text}`));
       });
-      probe.on('timeout', () => probe.destroy(new Error(`no answer in ${RESPONSE_WITHIN_MS} ms`)));
+      probe.on('timeout', () => probe.destroy(new Error(`no response in ${RESPONSE_WITHIN_MS} ms`)));
       probe.on('error', reject).end();
     });
   } catch (error) {

@@ -10,7 +10,7 @@ const page = readFileSync(resolve(import.meta.dirname, '../../docs/configuration
 
 /** '| `--max-wals` | `5` | Log files to keep. No effect: those that are needed are kept. |' */
 function rowOf({ name, initial, help, use, reason }: Flag): string {
-  const why = use === 'used' ? '' : ` ${use === 'idle' ? 'No effect' : 'Refused'}: ${reason}.`;
+  const why = use === 'used' ? '' : ` ${use === 'idle' ? 'No effect' : 'Rejected'}: ${reason}.`;
   return `| \`--${name}\` | ${initial === '' ? '' : `\`${initial}\``} | ${help}${why} |`;
 }
 

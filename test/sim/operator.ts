@@ -11,7 +11,7 @@ import type { Birth, SimulatedMember } from './member.ts';
 import { MEMBERS_MAX } from './settings.ts';
 import type { Trace } from './trace.ts';
 
-/** How often it is looked whether a member that was removed has no part any more. */
+/** How often to check whether a removed member has left every configuration. */
 const LOOK_MS = 20;
 
 export interface OperatorOptions {

@@ -1,5 +1,5 @@
 # What raises each alert, and what is close to it and does not:  promtool test rules deploy/prometheus/tests/*.test.yml
-# Each test asks which alerts fire at a moment; those that are not named must not.
+# Each test lists the alerts that fire at a moment. No other may fire.
 
 rule_files: [../rules/watchraft.yml]
 evaluation_interval: 15s
@@ -26,7 +26,7 @@ tests:
               description: Prometheus has had no response from n3 for a minute. The others continue while they are more than half.
               runbook: docs/alerts.md#memberdown
 
-  - name: QuorumLost, with two of three away; not with one
+  - name: QuorumLost, with two of three down; not with one
     interval: 15s
     input_series:
       - { series: 'up{job="etcd", instance="n1"}', values: "1x40" }
@@ -40,7 +40,7 @@ tests:
           - { labels: '{alertname="MemberDown"}', value: 2 }
           - { labels: '{alertname="QuorumLost"}', value: 1 }
 
-  - name: QuorumLost, with half of four away
+  - name: QuorumLost, with half of four down
     interval: 15s
     input_series:
       - { series: 'up{job="etcd", instance="n1"}', values: "1x40" }
@@ -160,7 +160,7 @@ tests:
       - { eval_time: 12m, expr: *firing, exp_samples: [] }
       - { eval_time: 35m, expr: *firing, exp_samples: [{ labels: '{alertname="ApplyBehind"}', value: 1 }] }
 
-  - name: CallsFailing, when one in ten fails; not for refusals that are the client's doing, nor without calls
+  - name: CallsFailing, when one in ten fails; not for rejections that the client causes, nor without calls
     interval: 1m
     input_series:
       - *up1
@@ -196,7 +196,7 @@ tests:
       - { eval_time: 15m, expr: *firing, exp_samples: [] }
       - { eval_time: 40m, expr: *firing, exp_samples: [{ labels: '{alertname="PendingEventsGrow"}', value: 1 }] }
 
-  - name: AlarmRaised, at once, and once however many members tell of it
+  - name: AlarmRaised, at once, and once however many members report it
     interval: 15s
     input_series:
       - *up1
@@ -308,7 +308,7 @@ tests:
       - { eval_time: 8m, expr: *firing, exp_samples: [] }
       - { eval_time: 30m, expr: *firing, exp_samples: [{ labels: '{alertname="EventLoopHeld"}', value: 1 }] }
 
-  - name: FileDescriptorsRunOut, of a member; other processes are not ours to tell of
+  - name: FileDescriptorsRunOut, of a member, but not of other processes
     interval: 1m
     input_series:
       - *up1
@@ -337,7 +337,7 @@ tests:
           - { labels: '{alertname="CertificateEndsSoon"}', value: 1 }
           - { labels: '{alertname="RevocationListEndsSoon"}', value: 1 }
 
-  - name: HeapNearLimit, when it stays so; garbage that is about to be thrown away is no trouble
+  - name: HeapNearLimit, when it stays so; not for garbage that is about to be collected
     interval: 1m
     input_series:
       - *up1
