@@ -7,29 +7,29 @@ import { RealClock } from '../../src/clock/index.ts';
 import { etcdserverpb } from '../../src/gen/etcd.js';
 import { Accounting } from '../../src/rpc/index.ts';
 import type { Call, CallHandler } from '../../src/wire/index.ts';
-import { PUT_KEY, type PutsMade, runPuts } from './put-run.ts';
+import { PUT_KEY, type PutsMade, putOnce } from './put-run.ts';
 import { PUT_PATH } from './raw-call.ts';
 import { aside, less, more } from './sample.ts';
 import type { BenchServer } from './server-process.ts';
-import type { Work } from './work.ts';
+import type { Stage, Work } from './work.ts';
 
-const SECONDS = 4;
-const CLIENTS = { connections: 100, inFlightPerConnection: 10, isTimed: false };
 const WHAT = 'puts, 100 connections x 10 in flight';
+const CLIENTS = { name: WHAT, connections: 100, inFlightPerConnection: 10, isTimed: false };
+/** Runs of each server. The first ones warm it up. */
+const RUNS = 16;
+const WARM_UP_RUNS = 4;
+const PUTS_PER_RUN = 25_000;
 
 export const usage: Work = {
   name: 'usage',
   title: 'Audit log and accounting',
   onlySide: 'ours',
   async run(stage) {
-    const puts =
-      (name: string) =>
-      (server: BenchServer): Promise<PutsMade> =>
-        runPuts(stage, { port: server.port, server }, { ...CLIENTS, name }, SECONDS);
-    const plain = await stage.withServer(puts('puts'));
     const path = await stage.file('audit.log', new Uint8Array(0));
     const flags = [`--audit-log=${path}`, '--audit-log-rotation-config-json={"maxbackups":1}'];
-    const audited = await stage.withServer(puts('audited puts'), flags);
+    const [plain, audited] = await stage.withServer((first) =>
+      stage.withServer((second) => alternating(stage, first, second), flags),
+    );
     const accountingUs = await accountingCost(stage.isQuick ? 5 : 1000);
     return [
       aside(more(WHAT, '1/s', plain.perSecond)),
@@ -40,6 +40,26 @@ export const usage: Work = {
     ];
   },
 };
+
+type Mean = Pick<PutsMade, 'perSecond' | 'usPerPut'>;
+
+/** The two servers alternate in short runs, because the host's speed varies by more than they differ. */
+async function alternating(stage: Stage, first: BenchServer, second: BenchServer): Promise<readonly [Mean, Mean]> {
+  const [runs, warmUpRuns, requests] = stage.isQuick ? [1, 0, 200] : [RUNS, WARM_UP_RUNS, PUTS_PER_RUN];
+  const once = (server: BenchServer): Promise<PutsMade> =>
+    putOnce(stage, { port: server.port, server }, CLIENTS, { requests });
+  const made: [PutsMade[], PutsMade[]] = [[], []];
+  for (let run = 0; run < runs; run++) {
+    made[0].push(await once(first));
+    made[1].push(await once(second));
+  }
+  return [meanOf(made[0].slice(warmUpRuns)), meanOf(made[1].slice(warmUpRuns))];
+}
+
+function meanOf(runs: readonly PutsMade[]): Mean {
+  const mean = (of: (run: PutsMade) => number): number => runs.reduce((sum, run) => sum + of(run), 0) / runs.length;
+  return { perSecond: 1 / mean(({ perSecond }) => 1 / perSecond), usPerPut: mean(({ usPerPut }) => usPerPut) };
+}
 
 /** Microseconds of CPU time that the interceptor adds to a call, with a thousand in flight. */
 async function accountingCost(rounds: number): Promise<number> {
