@@ -63,8 +63,9 @@ export class Channel {
   /** Returns false if the channel is full. */
   pushEvents(watcher: Watcher, list: EventList, revision: number): boolean {
     if (this.#join(watcher, list, revision)) return true;
-    this.#coalesce();
     const bytes = list.sizeBytes(watcher.prevKv);
+    if (this.#extend(watcher, list, revision, bytes)) return true;
+    this.#coalesce();
     if (!this.accepts(bytes)) return false;
     const response = this.#response('events', [watcher], list, revision, 0);
     response.bytes = bytes;
@@ -146,21 +147,40 @@ export class Channel {
     return true;
   }
 
+  /**
+   * Appends the events to the last response, if that is for this watcher alone. Most streams have one watcher, and a
+   * response for each of their revisions, to be merged later, would make an event a third more expensive.
+   */
+  #extend(watcher: Watcher, list: EventList, revision: number, bytes: number): boolean {
+    const last = this.#last;
+    if (last?.watchers.length !== 1 || last.watchers[0] !== watcher) return false;
+    if (last.noticesBefore !== this.#noticesPushed || this.bytes + bytes > CHANNEL_BYTES_MAX) return false;
+    if (!this.#merge(last, list, revision, bytes)) return false;
+    this.bytes += bytes;
+    return true;
+  }
+
   /** Merges the last response into the one before. Called when no more watchers will join the last one. */
   #coalesce(): void {
     const before = this.#beforeLast;
     const last = this.#last;
     this.#beforeLast = undefined;
     if (before === undefined || last === undefined || before.noticesBefore !== last.noticesBefore) return;
-    if (before.list.count + last.list.count > this.#coalescedMax || before.bytes + last.bytes > COALESCED_BYTES_MAX)
-      return;
-    if (!haveSameWatchers(before, last) || (before.list.large ?? last.list.large) !== undefined) return;
-    before.list = before.list.concat(last.list);
-    before.revision = last.revision;
-    before.bytes += last.bytes;
+    if (!haveSameWatchers(before, last) || !this.#merge(before, last.list, last.revision, last.bytes)) return;
     before.next = undefined;
     this.#last = before;
     this.responses--;
+  }
+
+  /** Returns false if the response would become too large. */
+  #merge(response: QueuedResponse, list: EventList, revision: number, bytes: number): boolean {
+    if (response.list.count + list.count > this.#coalescedMax || response.bytes + bytes > COALESCED_BYTES_MAX)
+      return false;
+    if ((response.list.large ?? list.large) !== undefined) return false;
+    response.list = response.list.concat(list);
+    response.revision = revision;
+    response.bytes += bytes;
+    return true;
   }
 
   #response(
