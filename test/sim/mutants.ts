@@ -186,7 +186,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   // ---- Rejoining ----
   mutant(
-    5,
+    29,
     'bootstrap-on-silence',
     'members without data start a new cluster while others are down',
     'node/repair/rejoin-rules.ts',
@@ -194,7 +194,7 @@ export const MUTANTS: readonly Mutant[] = [
     "if (responses.length > 0) return { kind: 'bootstrap' };",
   ),
   mutant(
-    5,
+    29,
     'bootstrap-despite-data',
     'members without data start a new cluster although another one has data',
     'node/repair/rejoin-rules.ts',
@@ -202,7 +202,7 @@ export const MUTANTS: readonly Mutant[] = [
     'if (verdict !== undefined) return true;',
   ),
   mutant(
-    5,
+    21,
     'rejoin-keeps-id',
     'a member without data is given the id that it had',
     'node/repair/rejoin-rules.ts',
@@ -210,7 +210,7 @@ export const MUTANTS: readonly Mutant[] = [
     'if (view.isEnabled) return',
   ),
   mutant(
-    5,
+    165,
     'follower-hands-out-id',
     'a member that may be behind says that an id is unused',
     'node/repair/rejoin-rules.ts',
@@ -218,7 +218,7 @@ export const MUTANTS: readonly Mutant[] = [
     '',
   ),
   mutant(
-    5,
+    21,
     'replaced-while-connected',
     'a member is replaced while it is connected',
     'node/repair/rejoin-rules.ts',
@@ -226,7 +226,7 @@ export const MUTANTS: readonly Mutant[] = [
     'old.id === view.self',
   ),
   mutant(
-    21,
+    45,
     'two-replacements-at-once',
     'a replacement begins before the last one has finished',
     'node/repair/rejoin-rules.ts',
