@@ -139,10 +139,12 @@ async function readEverything(member: Member, keys: number): Promise<void> {
   expect([json.status, await json.text()]).toEqual([429, expect.stringContaining(tooLarge)]);
   expect(await member.metric('watchraft_responses_too_large_total')).toBe(4);
 
-  // The pages must wait for each other.
-  const pages = await Promise.all(
-    SORT_TARGETS.map((sort_target) => member.range({ limit: PAGE_KEYS, sort_target, sort_order: SortOrder.ASCEND })),
-  );
+  // The pages must wait for each other. Those of a container's store would wait longer than the limit of a minute.
+  const page = (sort_target: pb.RangeRequest.SortTarget): Promise<pb.RangeResponse> =>
+    member.range({ limit: PAGE_KEYS, sort_target, sort_order: SortOrder.ASCEND });
+  const pages: pb.RangeResponse[] = [];
+  if (MEMORY_MIB > 0) for (const target of SORT_TARGETS) pages.push(await page(target));
+  else pages.push(...(await Promise.all(SORT_TARGETS.map(page))));
   expect(pages.map(({ kvs, count }) => [kvs.length, Number(count)])).toEqual(pages.map(() => [PAGE_KEYS, keys]));
   const { kvs } = (await (await member.json('range', { limit: PAGE_KEYS })).json()) as { kvs: unknown[] };
   expect(kvs).toHaveLength(PAGE_KEYS);
