@@ -223,7 +223,9 @@ test.each([
   'a full store serves or rejects every request over all keys, and stays up: $name',
   { timeout: 600_000 },
   async ({ size, hasReplica }) => {
-    const flags = [...FLAGS, `--quota-memory-bytes=${QUOTA_BYTES}`];
+    // The election timeout lengthens a request's timeout, which a delete of a million keys would exceed.
+    const slow = MEMORY_MIB > 0 ? ['--election-timeout=30000'] : [];
+    const flags = [...FLAGS, ...slow, `--quota-memory-bytes=${QUOTA_BYTES}`];
     await using cluster = await startCluster({ size, flags, command: COMMAND });
     await using replica = hasReplica ? await running(smallReplicaOf(cluster.endpoints), takePorts()) : undefined;
     const endpoints = [...cluster.endpoints, ...(replica === undefined ? [] : [replica.server.endpoint])];

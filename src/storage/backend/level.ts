@@ -11,6 +11,8 @@ export type Level = ClassicLevel<string, Uint8Array>;
 /** Rows and bytes in one chunk of a scan. Writes wait while it is read, for a few milliseconds. */
 const SCAN_ROWS = 1000;
 const SCAN_BYTES = 1024 * 1024;
+/** A chunk is read in parts, because a closed iterator keeps 64 bytes for each row of its largest read. */
+const SCAN_PARTS = 4;
 /** LevelDB's own cache of blocks. It serves repeated reads of large values; RecordCache has the small ones. */
 const BLOCK_CACHE_BYTES = 8 * 1024 * 1024;
 /** How much is collected in memory, and in one log file, before it becomes a table file. */
@@ -32,9 +34,15 @@ export function levelAt(path: string, createIfMissing: boolean): Level {
 
 /** The first rows with from <= key < to. The caller holds the table's lock. `path` is for error messages. */
 export async function readChunk(level: Level, path: string, from: string, to: string): Promise<readonly Row[]> {
-  const iterator = level.iterator({ gte: from, lt: to, highWaterMarkBytes: SCAN_BYTES });
+  const iterator = level.iterator({ gte: from, lt: to, highWaterMarkBytes: SCAN_BYTES / SCAN_PARTS });
   try {
-    return await iterator.nextv(SCAN_ROWS);
+    const rows: Row[] = [];
+    for (let part = 0; part < SCAN_PARTS; part++) rows.push(...(await iterator.nextv(SCAN_ROWS / SCAN_PARTS)));
+    // classic-level keeps a copy of the last result outside of V8's heap, until a full garbage collection finalizes the
+    // iterator. A scan would accumulate hundreds of megabytes that way. An empty result replaces the copy.
+    iterator.seek(to);
+    await iterator.nextv(1);
+    return rows;
   } catch (error) {
     throw readError(path, error);
   } finally {
