@@ -37,12 +37,15 @@ export async function readChunk(level: Level, path: string, from: string, to: st
   const iterator = level.iterator({ gte: from, lt: to, highWaterMarkBytes: SCAN_BYTES / SCAN_PARTS });
   try {
     const rows: Row[] = [];
-    for (let part = 0; part < SCAN_PARTS; part++) rows.push(...(await iterator.nextv(SCAN_ROWS / SCAN_PARTS)));
-    // classic-level keeps a copy of the last result outside of V8's heap, until a full garbage collection finalizes the
-    // iterator. A scan would accumulate hundreds of megabytes that way. An empty result replaces the copy.
-    iterator.seek(to);
-    await iterator.nextv(1);
-    return rows;
+    for (let part = 0, bytes = 0; part < SCAN_PARTS && bytes < SCAN_BYTES; part++) {
+      for (const row of await iterator.nextv(SCAN_ROWS / SCAN_PARTS)) {
+        rows.push(row);
+        bytes += row[1].length;
+      }
+    }
+    // classic-level keeps a copy of the last result outside of V8's heap, until a full garbage collection finalizes
+    // the iterator. A scan would accumulate the whole store that way, so the last result is a single row.
+    return rows.concat(await iterator.nextv(1));
   } catch (error) {
     throw readError(path, error);
   } finally {
