@@ -4,7 +4,7 @@ import type { Key } from '../../base/index.ts';
 import { type ClientName, MINUTE_MS, MINUTES } from './account.ts';
 
 const LISTED_MAX = 10;
-/** Of one client and method. Otherwise the puts of one slow group commit would fill the list. */
+/** The limit for one client and method. Without it, the puts of one slow group commit would fill the list. */
 const ALIKE_MAX = 3;
 /** For the cost of a request, so many bytes count like a millisecond. */
 const BYTES_PER_MS = 100_000;
