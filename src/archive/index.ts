@@ -7,7 +7,7 @@ export type { Gap } from './catalog.ts';
 export { decryptWith, encryptTo } from './format/encryption.ts';
 export { nameOf, type Point } from './format/file-name.ts';
 export { type Archive, openArchive } from './read/archive.ts';
-export { type Progress, withState } from './read/live-records.ts';
+export { type OnProgress, withState } from './read/live-records.ts';
 export { describePoint, type Wanted, withPoint } from './read/point.ts';
 export { UNKNOWN_TTL_SECONDS, writeSnapshot } from './read/snapshot-writer.ts';
 export { verify } from './read/verify.ts';

@@ -10,7 +10,7 @@ import { createHash } from 'node:crypto';
 import { type Bytes, bytesOf, compareBytes, type Key, keyOf } from '../base/index.ts';
 import { type Client, ClientError, del, get, type KeyValue, put } from '../client/index.ts';
 import { decodeKeyValue } from '../mvcc/index.ts';
-import type { Progress, State } from './read/live-records.ts';
+import type { OnProgress, State } from './read/live-records.ts';
 
 /** The plan is kept in memory, so that a compaction cannot end a revert halfway. */
 export const PREFIX_KEYS_MAX = 2_000_000;
@@ -70,7 +70,7 @@ const digestOf = ({ value, lease }: EarlierKey): string =>
 /** The prefix as it is when the revert begins. */
 export type Present = Map<Key, { readonly modRevision: number; readonly digest: string }>;
 
-export async function readPresent(client: Client, prefix: Bytes, progress: Progress): Promise<Present> {
+export async function readPresent(client: Client, prefix: Bytes, progress: OnProgress): Promise<Present> {
   const { count, revision } = await client.get(prefix, { prefix: true, countOnly: true });
   if (count > PREFIX_KEYS_MAX) throw tooLarge(`${PREFIX_KEYS_MAX} keys`);
   const present: Present = new Map();
@@ -145,7 +145,7 @@ export async function applyRevert(
   client: Client,
   { writes }: RevertPlan,
   operationsMax: number,
-  progress: Progress,
+  progress: OnProgress,
 ): Promise<RevertResult> {
   const result = { written: 0, transactions: 0, revision: undefined as number | undefined, conflicts: [] as Bytes[] };
   const apply = async (batch: readonly Write[]): Promise<void> => {

@@ -26,7 +26,7 @@ export type PeerRequest =
   | { readonly kind: 'hash'; readonly revision: number };
 
 /** HashKV of a member's store, and the compaction before it. */
-export interface StoreHash {
+export interface ReportedHash {
   readonly hash: number;
   readonly compactRevision: number;
 }
@@ -44,7 +44,7 @@ export type PeerResponse =
   | { readonly kind: 'leaseTime'; readonly time: LeaseTtl }
   | { readonly kind: 'report'; readonly report: MemberReport }
   /** Undefined if the store cannot be hashed at the revision. */
-  | { readonly kind: 'hash'; readonly hash: StoreHash | 'hashing' | undefined }
+  | { readonly kind: 'hash'; readonly hash: ReportedHash | 'hashing' | undefined }
   /** The member is not the leader, is not ready as the leader, or does not know the request. */
   | { readonly kind: 'rejected' };
 
@@ -140,13 +140,13 @@ export function decodePeerResponse(bytes: Bytes): PeerResponse {
 
 const { HASHING, READY } = pb.PeerHashResponse.State;
 
-function hashFields(hash: StoreHash | 'hashing' | undefined): object {
+function hashFields(hash: ReportedHash | 'hashing' | undefined): object {
   if (hash === undefined) return {};
   if (hash === 'hashing') return { state: HASHING };
   return { state: READY, hash: hash.hash, compact_revision_plus_one: hash.compactRevision + 1 };
 }
 
-function hashOf(fields: pb.PeerHashResponse.$Properties): StoreHash | 'hashing' | undefined {
+function hashOf(fields: pb.PeerHashResponse.$Properties): ReportedHash | 'hashing' | undefined {
   if (fields.state === HASHING) return 'hashing';
   if (fields.state !== READY) return undefined;
   return { hash: fields.hash ?? 0, compactRevision: numberOf(fields.compact_revision_plus_one) - 1 };

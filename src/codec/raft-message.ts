@@ -13,7 +13,7 @@ import {
   type MemberId,
   type Message,
   type MessageBody,
-  type Proposal,
+  type RaftProposal,
   REJECTIONS,
 } from '../raft/index.ts';
 import { decodeConfiguration, encodeConfiguration, raftEntry, storedEntry } from './configuration.ts';
@@ -86,7 +86,7 @@ class MessageFields {
   target = '';
   readonly entries: Entry[] = [];
   confState: Bytes | undefined = undefined;
-  readonly proposals: Proposal[] = [];
+  readonly proposals: RaftProposal[] = [];
   rejection = '';
 }
 
@@ -290,7 +290,7 @@ function readEntry(reader: ProtoReader): Entry {
   return raftEntry({ type: known, term, index, data });
 }
 
-function writeProposal(writer: ProtoWriter, proposal: Proposal): void {
+function writeProposal(writer: ProtoWriter, proposal: RaftProposal): void {
   const end = writer.length;
   if (proposal.kind === 'configuration') {
     const { change } = proposal;
@@ -311,7 +311,7 @@ function writeProposal(writer: ProtoWriter, proposal: Proposal): void {
   writer.messageField(FIELD.proposals, end);
 }
 
-function readProposal(bytes: Bytes): Proposal {
+function readProposal(bytes: Bytes): RaftProposal {
   let data = EMPTY_BYTES;
   let change: ConfigurationChange | undefined;
   const reader = new ProtoReader(bytes);

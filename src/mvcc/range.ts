@@ -20,7 +20,7 @@ import { ALL_OPERATIONS, type KeyEntry } from './key-index.ts';
 import { decodeKeyValue, encodeKeyOnly, encodeKeyValue, valueOf } from './key-value.ts';
 import type { KeyValueSink, RangeOperation, RangeResult, RangeSummary, RangeView } from './operation.ts';
 import type { KeyRevision } from './revision-numbers.ts';
-import { type RecordPosition, RowSort, type SortSize, sortSize } from './row-sort.ts';
+import { type RowPosition, RowSort, type SortSize, sortSize } from './row-sort.ts';
 import { RecordScan, type StoreState } from './state.ts';
 import { KEYS_PER_STEP, type Steps } from './steps.ts';
 
@@ -243,7 +243,7 @@ class RangeReading {
   }
 
   /** A sort keeps no keys, so keys_only needs the record, too. */
-  #sortedRow(position: RecordPosition): Bytes {
+  #sortedRow(position: RowPosition): Bytes {
     const { keysOnly, sortTarget } = this.#operation;
     const record = this.#scan.record(position);
     if (!keysOnly) return record;

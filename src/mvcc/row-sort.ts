@@ -13,7 +13,7 @@
 import { type Bytes, compareBytes, EMPTY_BYTES } from '../base/index.ts';
 import type { KeyRevision } from './revision-numbers.ts';
 
-export type RecordPosition = Pick<KeyRevision, 'main' | 'sub'>;
+export type RowPosition = Pick<KeyRevision, 'main' | 'sub'>;
 
 /** Rank and main (8 bytes each), and sub, ordinal, the value's length and the heap's entry (4 each). */
 const ROW_BYTES = 32;
@@ -40,7 +40,7 @@ export function sortSize(rows: number, isByValue: boolean, bytesMax: number): So
 export class RowSort {
   readonly #size: SortSize;
   readonly #sign: 1 | -1;
-  readonly #valueAt: (position: RecordPosition) => Bytes;
+  readonly #valueAt: (position: RowPosition) => Bytes;
   // The columns of the rows, by slot.
   readonly #ranks: Float64Array;
   readonly #mains: Float64Array;
@@ -59,7 +59,7 @@ export class RowSort {
   hasMore = false;
 
   /** `sign` is -1 for descending order. `valueAt` reads a whole value, which is valid until its next call. */
-  constructor(size: SortSize, sign: 1 | -1, valueAt: (position: RecordPosition) => Bytes) {
+  constructor(size: SortSize, sign: 1 | -1, valueAt: (position: RowPosition) => Bytes) {
     const slots = size.capacity + EXTRA_SLOTS;
     this.#size = size;
     this.#sign = sign;
@@ -75,7 +75,7 @@ export class RowSort {
   }
 
   /** Offers the next row. Every pass must offer the same rows in the same order. */
-  offer({ main, sub }: RecordPosition, rank: number, value: Bytes = EMPTY_BYTES): void {
+  offer({ main, sub }: RowPosition, rank: number, value: Bytes = EMPTY_BYTES): void {
     const { capacity, prefixBytes } = this.#size;
     const slot = this.#slotAt(capacity);
     this.#ranks[slot] = rank;
@@ -108,7 +108,7 @@ export class RowSort {
   }
 
   /** The row at this index of the sorted order. */
-  at(index: number): RecordPosition {
+  at(index: number): RowPosition {
     const slot = this.#slotAt(index);
     return { main: this.#mains[slot] as number, sub: this.#subs[slot] as number };
   }

@@ -97,7 +97,7 @@ export interface HashAt {
 }
 
 /** Changes of membership and of leadership. Each resolves when it is in force, or rejects with a RequestError. */
-export interface MembershipChanges {
+export interface MembershipAccess {
   add(peerUrls: readonly string[], isLearner: boolean): Promise<ClusterMember>;
   remove(id: bigint): Promise<void>;
   promote(id: bigint): Promise<void>;
@@ -168,7 +168,7 @@ export interface Member extends StoreReader {
   /** The current state as a file in etcd's format. The caller closes it. */
   snapshot(): Promise<SavedSnapshot>;
   members(): readonly ClusterMember[];
-  readonly changes: MembershipChanges;
+  readonly changes: MembershipAccess;
   readonly leases: LeaseAccess;
   /** Users, roles and permissions as this member has applied them. A snapshot replaces this object. */
   readonly auth: AuthStore;

@@ -10,7 +10,7 @@ import type { SavedIndex } from './apply/saved-index.ts';
 import type { LogOwner } from './log/log.ts';
 import type { RaftLog } from './log/raft-log.ts';
 import type { AutoCompactionMode } from './maintenance/auto-compaction.ts';
-import type { MemoryLimits } from './quota/memory-quota.ts';
+import type { NodeMemoryLimits } from './quota/memory-quota.ts';
 import type { MinHistory } from './repair/space-planner.ts';
 
 /** A member's ids, name and addresses. */
@@ -34,7 +34,7 @@ export interface RepairSettings {
 export interface NodeSettings {
   /** 0: no limit. */
   readonly quotaBytes: number;
-  readonly memory: MemoryLimits;
+  readonly memory: NodeMemoryLimits;
   readonly proposalTimeoutMs: number;
   readonly checkpointEntries: number;
   readonly compactionBatchKeysMax: number;

@@ -91,7 +91,7 @@ export class Node implements Member, LogOwner {
   readonly authTracker: AuthTracker;
   readonly repairs: RepairJournal;
   readonly #space: DiskSpace;
-  readonly #fullLeader: DiskFullTransfer;
+  readonly #diskFullTransfer: DiskFullTransfer;
   readonly #eventLog: ClusterEventLog;
   /** Set by --auto-recover-space. Returns what a write that adds data must wait for, if anything. */
   backpressure: (() => Promise<void> | undefined) | undefined;
@@ -153,7 +153,7 @@ export class Node implements Member, LogOwner {
       observe: (seconds, ok) => observer.ranged(seconds, ok),
     });
     this.changes = this.#newChanges();
-    this.#fullLeader = new DiskFullTransfer({
+    this.#diskFullTransfer = new DiskFullTransfer({
       clock,
       electionMs: parts.electionTicks * parts.tickMs,
       leadsFull: () => this.isLeader && this.#space.isAnyFull,
@@ -176,7 +176,7 @@ export class Node implements Member, LogOwner {
   async stop({ handsOver = true }: StopOptions = {}): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
-    this.#fullLeader.stop();
+    this.#diskFullTransfer.stop();
     if (handsOver) await this.changes.handOver();
     this.#autoCompaction?.stop();
     this.leases.stop();
@@ -226,7 +226,7 @@ export class Node implements Member, LogOwner {
   leadershipChanged({ role, term, leader }: SoftState): void {
     if (leader !== undefined && leader !== this.#leader) this.#leaderChanges++;
     this.#leader = leader;
-    this.#fullLeader.leadershipChanged();
+    this.#diskFullTransfer.leadershipChanged();
     this.#parts.logger.info('leadership changed', { role, 'raft-term': term, leader: leader ?? 'none' });
   }
 
@@ -248,7 +248,7 @@ export class Node implements Member, LogOwner {
     this.#proposer.canCompact = !this.#space.isFull('store');
     if (!isShort) return;
     if (of === 'write-ahead log') this.#checkpointer.begin();
-    this.#fullLeader.handOver();
+    this.#diskFullTransfer.handOver();
   }
 
   /**

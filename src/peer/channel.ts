@@ -7,7 +7,7 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls } from 'node:tls';
 import type { Clock } from '../base/index.ts';
-import { type AllowedNames, type Credentials, nameProblem } from '../tls/index.ts';
+import { type AllowedNames, nameProblem, type TlsCredentials } from '../tls/index.ts';
 import { ClientConnection, type ClientConnectionOptions } from '../wire/index.ts';
 import { RESPONSE_BYTES_MAX } from './limits.ts';
 
@@ -17,7 +17,7 @@ const KEEPALIVE_TIMEOUT_MS = 5000;
 
 /** TLS settings for peers at https://. */
 export interface PeerTls {
-  readonly credentials: Credentials;
+  readonly credentials: TlsCredentials;
   readonly allowed: AllowedNames;
   /** False: every certificate is accepted. */
   readonly verifies: boolean;

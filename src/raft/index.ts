@@ -18,7 +18,7 @@ export {
   type Message,
   type MessageBody,
   type MessageOf,
-  type Proposal,
+  type RaftProposal,
   type RequestId,
 } from './message.ts';
 export type { ProgressState } from './progress.ts';

@@ -97,7 +97,7 @@ export interface TransferLeadership {
 }
 
 /** The content of an entry that a member requests. */
-export type Proposal =
+export type RaftProposal =
   | { readonly kind: 'normal'; readonly data: Bytes }
   | { readonly kind: 'configuration'; readonly change: ConfigurationChange; readonly data: Bytes };
 
@@ -105,7 +105,7 @@ export type Proposal =
 export interface Propose {
   readonly kind: 'propose';
   readonly requestId: RequestId;
-  readonly proposals: readonly Proposal[];
+  readonly proposals: readonly RaftProposal[];
 }
 
 /** The position of the first proposal, which the others follow, or why all were rejected. */

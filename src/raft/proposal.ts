@@ -9,11 +9,11 @@
 import { type ConfigurationChange, configurationAfter } from './conf-change.ts';
 import type { Configuration } from './configuration.ts';
 import { entriesBytes } from './entry.ts';
-import type { LeaderVerdict, MessageOf, Proposal, RequestId } from './message.ts';
+import type { LeaderVerdict, MessageOf, RaftProposal, RequestId } from './message.ts';
 import { majority } from './quorum.ts';
 import type { Rejection } from './rejection.ts';
 import { appendOwn, type EntryContent, hurry } from './replication.ts';
-import type { Leadership, RaftState } from './state.ts';
+import type { LeaderState, RaftState } from './state.ts';
 
 export type ProposeResult = LeaderVerdict | { readonly kind: 'forwarded'; readonly requestId: RequestId };
 
@@ -23,7 +23,7 @@ const READY_FRACTION = 0.9;
 const rejected = (reason: Rejection): LeaderVerdict => ({ kind: 'rejected', reason });
 
 /** Proposes on this member, whatever its role. A change of configuration must be alone. */
-export function propose(state: RaftState, proposals: readonly Proposal[]): ProposeResult {
+export function propose(state: RaftState, proposals: readonly RaftProposal[]): ProposeResult {
   const { standing, leader } = state;
   if (standing.role === 'leader') return proposeAsLeader(state, standing, proposals);
   if (leader === undefined) return rejected('noLeader');
@@ -52,7 +52,7 @@ export function onProposeResponse(state: RaftState, message: MessageOf<'proposeR
   if (state.forwardedProposals.delete(requestId)) state.proposals.push({ requestId, verdict });
 }
 
-function proposeAsLeader(state: RaftState, leadership: Leadership, proposals: readonly Proposal[]): LeaderVerdict {
+function proposeAsLeader(state: RaftState, leadership: LeaderState, proposals: readonly RaftProposal[]): LeaderVerdict {
   if (leadership.transfer !== undefined) return rejected('transferring');
   const contents: EntryContent[] = [];
   for (const proposal of proposals) {
@@ -76,7 +76,7 @@ function proposeAsLeader(state: RaftState, leadership: Leadership, proposals: re
 /**
  * Whether a learner would become a voter with too little of the log. Commits could then have to wait for it (4.2.1).
  */
-function promotesLaggard(state: RaftState, leadership: Leadership, change: ConfigurationChange): boolean {
+function promotesLaggard(state: RaftState, leadership: LeaderState, change: ConfigurationChange): boolean {
   if (change.kind === 'leaveJoint') return false;
   const needed = READY_FRACTION * state.log.lastIndex;
   return change.changes.some(
@@ -92,14 +92,14 @@ function promotesLaggard(state: RaftState, leadership: Leadership, change: Confi
  * another may hang with its connections open. Just after a check of the quorum, a voter that is there may not have been
  * heard from again, so the change must be proposed again. A cluster of one may grow.
  */
-function losesMajority(state: RaftState, leadership: Leadership, { voters }: Configuration): boolean {
+function losesMajority(state: RaftState, leadership: LeaderState, { voters }: Configuration): boolean {
   if (!state.keepsMajority || state.configuration.voters.length === 1) return false;
   const received = voters.filter((id) => id === state.id || leadership.progress.get(id)?.active === true);
   return received.length < majority(voters.length);
 }
 
 /** If nothing is uncommitted, a proposal of any size is accepted. Otherwise a large one never would be. */
-function exceedsUncommitted(state: RaftState, leadership: Leadership, proposals: readonly Proposal[]): boolean {
+function exceedsUncommitted(state: RaftState, leadership: LeaderState, proposals: readonly RaftProposal[]): boolean {
   const { uncommittedBytes } = leadership;
   const bytes = entriesBytes(proposals);
   return uncommittedBytes > 0 && uncommittedBytes + bytes > state.limits.uncommittedBytesMax;

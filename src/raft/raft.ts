@@ -30,7 +30,7 @@ import {
 import { entriesBytes } from './entry.ts';
 import { onAppendEntries, onHeartbeat, onInstallSnapshot } from './follower.ts';
 import { Inflight } from './inflight.ts';
-import type { Message, MessageOf, Proposal, RequestId } from './message.ts';
+import type { Message, MessageOf, RaftProposal, RequestId } from './message.ts';
 import { onPropose, onProposeResponse, type ProposeResult, propose } from './proposal.ts';
 import type { LogWrite, RaftStatus, Ready, SoftState, Stored } from './ready.ts';
 import {
@@ -44,7 +44,7 @@ import {
   replicate,
   sendHeartbeats,
 } from './replication.ts';
-import { type Leadership, type RaftOptions, RaftState } from './state.ts';
+import { type LeaderState, type RaftOptions, RaftState } from './state.ts';
 import { beginTransfer, offerLeadership, type TransferResult, tickTransfer, transferLeadership } from './transfer.ts';
 
 /**
@@ -170,7 +170,7 @@ export class Raft {
   /** Proposes entries, in this order and without others in between. */
   propose(data: readonly Bytes[]): ProposeResult {
     assert(data.length > 0, 'nothing to propose');
-    const proposals = data.map((one): Proposal => ({ kind: 'normal', data: one }));
+    const proposals = data.map((one): RaftProposal => ({ kind: 'normal', data: one }));
     return propose(this.#state, proposals);
   }
 
@@ -349,7 +349,7 @@ export class Raft {
 
   // ---- Private ----
 
-  #tickLeader(leadership: Leadership): void {
+  #tickLeader(leadership: LeaderState): void {
     const state = this.#state;
     tickTransfer(state, leadership);
     if (state.electionElapsed >= state.limits.electionTicks) {
@@ -441,7 +441,7 @@ export class Raft {
     }
   }
 
-  #dispatchToLeader(leadership: Leadership, message: MessageForLeader): void {
+  #dispatchToLeader(leadership: LeaderState, message: MessageForLeader): void {
     const state = this.#state;
     switch (message.kind) {
       case 'transferLeadership':

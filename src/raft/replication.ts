@@ -23,7 +23,7 @@ import type { MessageOf } from './message.ts';
 import { Progress } from './progress.ts';
 import { quorumIndex, voteResult } from './quorum.ts';
 import { ReadRounds } from './read-index.ts';
-import type { Leadership, RaftState } from './state.ts';
+import type { LeaderState, RaftState } from './state.ts';
 
 /** An entry without its position, which the leader assigns. */
 export type EntryContent =
@@ -32,7 +32,7 @@ export type EntryContent =
 
 /** The election is won. The first entry is empty: with it, everything before can be committed (6.4). */
 export function beginLeading(state: RaftState): void {
-  const leadership: Leadership = {
+  const leadership: LeaderState = {
     role: 'leader',
     progress: new Map(),
     reads: new ReadRounds(state.limits.readsWaitingMax),
@@ -50,7 +50,7 @@ export function beginLeading(state: RaftState): void {
 }
 
 /** Puts entries into the leader's own log. Returns the index of the first. */
-export function appendOwn(state: RaftState, leadership: Leadership, contents: readonly EntryContent[]): number {
+export function appendOwn(state: RaftState, leadership: LeaderState, contents: readonly EntryContent[]): number {
   const first = state.log.lastIndex + 1;
   const { term } = state;
   const entries = contents.map((content, i) => entryOf(content, first + i, term));
@@ -71,7 +71,7 @@ function entryOf(content: EntryContent, index: number, term: number): Entry {
 }
 
 /** More of the leader's own log is on disk. */
-export function onOwnLogStable(state: RaftState, leadership: Leadership): void {
+export function onOwnLogStable(state: RaftState, leadership: LeaderState): void {
   const own = leadership.progress.get(state.id);
   if (own !== undefined) own.match = state.log.stable;
   commitByQuorum(state, leadership);
@@ -79,7 +79,7 @@ export function onOwnLogStable(state: RaftState, leadership: Leadership): void {
 
 export function onAppendEntriesAccepted(
   state: RaftState,
-  leadership: Leadership,
+  leadership: LeaderState,
   message: MessageOf<'appendEntriesAccepted'>,
 ): void {
   const progress = leadership.progress.get(message.from);
@@ -93,7 +93,7 @@ export function onAppendEntriesAccepted(
 
 export function onAppendEntriesRejected(
   state: RaftState,
-  leadership: Leadership,
+  leadership: LeaderState,
   message: MessageOf<'appendEntriesRejected'>,
 ): void {
   const progress = leadership.progress.get(message.from);
@@ -105,7 +105,7 @@ export function onAppendEntriesRejected(
 
 export function onHeartbeatResponse(
   state: RaftState,
-  leadership: Leadership,
+  leadership: LeaderState,
   message: MessageOf<'heartbeatResponse'>,
 ): void {
   const progress = leadership.progress.get(message.from);
@@ -118,7 +118,7 @@ export function onHeartbeatResponse(
  * The result of sending a snapshot. In both cases the member is probed at the latest when it next responds to a
  * heartbeat.
  */
-export function onSnapshotReport(leadership: Leadership, to: MemberId, arrived: boolean): void {
+export function onSnapshotReport(leadership: LeaderState, to: MemberId, arrived: boolean): void {
   const progress = leadership.progress.get(to);
   if (progress === undefined || progress.state !== 'snapshot') return;
   progress.becomeProbe((arrived ? Math.max(progress.snapshotIndex, progress.match) : progress.match) + 1);
@@ -126,7 +126,7 @@ export function onSnapshotReport(leadership: Leadership, to: MemberId, arrived: 
 }
 
 /** To every other member. The commit index in it is at most what the member is known to have of the leader's log. */
-export function sendHeartbeats(state: RaftState, leadership: Leadership): void {
+export function sendHeartbeats(state: RaftState, leadership: LeaderState): void {
   leadership.heartbeatElapsed = 0;
   for (const [id, progress] of leadership.progress) {
     if (id === state.id) continue;
@@ -136,7 +136,7 @@ export function sendHeartbeats(state: RaftState, leadership: Leadership): void {
 }
 
 /** Sends every member what it lacks, and serves reads. May be repeated. */
-export function replicate(state: RaftState, leadership: Leadership): void {
+export function replicate(state: RaftState, leadership: LeaderState): void {
   const { reads } = leadership;
   if (reads.ready && state.hasCommittedInTerm) {
     reads.begin(state.log.commit, state.id);
@@ -155,13 +155,13 @@ export function replicate(state: RaftState, leadership: Leadership): void {
 }
 
 /** The member waits for the commit index. */
-export function hurry(leadership: Leadership, id: MemberId): void {
+export function hurry(leadership: LeaderState, id: MemberId): void {
   const progress = leadership.progress.get(id);
   if (progress !== undefined) progress.lazyCommit = false;
 }
 
 /** Whether the last commit is withheld from members that allow a lazy commit. */
-export function owesCommit({ id, log }: RaftState, leadership: Leadership): boolean {
+export function owesCommit({ id, log }: RaftState, leadership: LeaderState): boolean {
   if (leadership.commitDue >= log.commit) return false;
   for (const [member, { lazyCommit, commitSent }] of leadership.progress) {
     if (lazyCommit && commitSent < log.commit && member !== id) return true;
@@ -203,7 +203,7 @@ function sendSnapshot(state: RaftState, id: MemberId, progress: Progress): void 
 }
 
 /** Commits what a quorum has on disk, if it is of this term. */
-function commitByQuorum(state: RaftState, leadership: Leadership): void {
+function commitByQuorum(state: RaftState, leadership: LeaderState): void {
   const { log } = state;
   const matchOf = (id: MemberId): number => leadership.progress.get(id)?.match ?? 0;
   const index = Math.max(quorumIndex(state.configuration, matchOf), additionIndex(state, matchOf));
@@ -240,7 +240,7 @@ function additionIndex({ configurations, log }: RaftState, matchOf: (id: MemberI
  * The commit index has advanced. Ends a joint configuration, or the leadership of a member that is no voter any more
  * (4.2.2).
  */
-function onConfigurationCommitted(state: RaftState, leadership: Leadership): void {
+function onConfigurationCommitted(state: RaftState, leadership: LeaderState): void {
   const { configuration, configurations, log } = state;
   if (configurations.latestIndex > log.commit) return;
   if (isJoint(configuration)) {
@@ -256,7 +256,7 @@ function onConfigurationCommitted(state: RaftState, leadership: Leadership): voi
 }
 
 /** The configuration has changed: each of its members gets a progress, and removed members are marked. */
-function updateMembers(state: RaftState, leadership: Leadership): void {
+function updateMembers(state: RaftState, leadership: LeaderState): void {
   const { log, limits, configuration } = state;
   const { progress } = leadership;
   const members = new Set(membersOf(configuration));
@@ -279,7 +279,7 @@ function updateMembers(state: RaftState, leadership: Leadership): void {
  * disk has what the others had committed by then. A leader whose disk stalls would send heartbeats but serve no client:
  * it applies nothing, and its log grows in memory. Also drops removed members.
  */
-export function checkQuorum(state: RaftState, leadership: Leadership): boolean {
+export function checkQuorum(state: RaftState, leadership: LeaderState): boolean {
   const { progress } = leadership;
   const isAlive = voteResult(state.configuration, (id) => id === state.id || (progress.get(id)?.active ?? false));
   const isSettled = state.configurations.latestIndex <= state.log.commit;

@@ -21,7 +21,7 @@ export interface Candidacy {
   readonly votes: Map<MemberId, boolean>;
 }
 
-export interface Leadership {
+export interface LeaderState {
   readonly role: 'leader';
   /** The progress of every member, this one included. */
   readonly progress: Map<MemberId, Progress>;
@@ -44,7 +44,7 @@ export interface Transfer {
   isTriggered: boolean;
 }
 
-export type Standing = { readonly role: 'follower' } | Candidacy | Leadership;
+export type Standing = { readonly role: 'follower' } | Candidacy | LeaderState;
 
 /** What a member needs to start. */
 export interface RaftOptions {

@@ -10,7 +10,7 @@
  */
 
 import type { MemberId } from './configuration.ts';
-import type { Leadership, RaftState } from './state.ts';
+import type { LeaderState, RaftState } from './state.ts';
 
 /**
  * Begun here, or forwarded to the leader. Or rejected: there is no leader, the target has no vote, or it leads already.
@@ -27,7 +27,7 @@ export function transferLeadership(state: RaftState, target: MemberId): Transfer
   return 'forwarded';
 }
 
-export function beginTransfer(state: RaftState, leadership: Leadership, target: MemberId): TransferResult {
+export function beginTransfer(state: RaftState, leadership: LeaderState, target: MemberId): TransferResult {
   if (target === state.id) return 'isLeader';
   if (!state.configuration.voters.includes(target)) return 'notVoter';
   if (leadership.transfer?.target === target) return 'begun';
@@ -36,7 +36,7 @@ export function beginTransfer(state: RaftState, leadership: Leadership, target: 
 }
 
 /** Sends timeoutNow to the target as soon as its log is complete. Called before each Ready. */
-export function offerLeadership(state: RaftState, leadership: Leadership): void {
+export function offerLeadership(state: RaftState, leadership: LeaderState): void {
   const { transfer, progress } = leadership;
   if (transfer === undefined || transfer.isTriggered) return;
   if (progress.get(transfer.target)?.match !== state.log.lastIndex) return;
@@ -45,7 +45,7 @@ export function offerLeadership(state: RaftState, leadership: Leadership): void 
 }
 
 /** One tick of a transfer in progress. */
-export function tickTransfer(state: RaftState, leadership: Leadership): void {
+export function tickTransfer(state: RaftState, leadership: LeaderState): void {
   const { transfer } = leadership;
   if (transfer === undefined) return;
   transfer.elapsed++;

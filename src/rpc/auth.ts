@@ -14,6 +14,7 @@ import type { Caller } from '../auth/index.ts';
 import { type Bytes, type Clock, RequestError, STEP_RECORDS, Status } from '../base/index.ts';
 import {
   decodeMessage,
+  type EncodedMessage,
   encodeAuthenticate,
   encodeMessage,
   encodeUserAdd,
@@ -26,7 +27,7 @@ import { authpb, etcdserverpb as pb } from '../gen/etcd.js';
 import type { AuthOutcome, Member, Proposal } from '../node/index.ts';
 import { Slices } from '../scheduler/index.ts';
 import { BOLT_KEY_BYTES_MAX } from '../snapshot/index.ts';
-import { type CallContext, CallError, type Message, type UnaryHandler } from '../wire/index.ts';
+import { type CallContext, CallError, type UnaryHandler } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import type { JwtTokens } from './auth/jwt-tokens.ts';
 import type { Passwords } from './auth/passwords.ts';
@@ -92,16 +93,16 @@ class AuthService {
     this.#member = options.member;
   }
 
-  async change(kind: Proposal['kind'], request: Bytes, call: CallContext): Promise<Message> {
+  async change(kind: Proposal['kind'], request: Bytes, call: CallContext): Promise<EncodedMessage> {
     return await this.#change({ kind, request, by: this.#options.callers.of(call), caller: call });
   }
 
-  async addRole(request: Bytes, call: CallContext): Promise<Message> {
+  async addRole(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     checkLength(decodeMessage(pb.AuthRoleAddRequest, request).name ?? '');
     return await this.change('authRoleAdd', request, call);
   }
 
-  async addUser(request: Bytes, call: CallContext): Promise<Message> {
+  async addUser(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const decoded = decodeMessage(pb.AuthUserAddRequest, request);
     const by = this.#options.callers.of(call);
     // Checked before hashing, so that a user without the permission to add users cannot keep the hashing thread busy.
@@ -117,7 +118,7 @@ class AuthService {
     return await this.#change({ kind: 'authUserAdd', request: logged, by, caller: call });
   }
 
-  async changePassword(request: Bytes, call: CallContext): Promise<Message> {
+  async changePassword(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const decoded = decodeMessage(pb.AuthUserChangePasswordRequest, request);
     const { name, password } = decoded;
     const by = this.#options.callers.of(call);
@@ -132,7 +133,7 @@ class AuthService {
     });
   }
 
-  async authenticate(request: Bytes): Promise<Message> {
+  async authenticate(request: Bytes): Promise<EncodedMessage> {
     const decoded = decodeMessage(pb.AuthenticateRequest, request);
     const [name, password] = [decoded.name ?? '', decoded.password ?? ''];
     const { jwt, passwords } = this.#options;
@@ -171,7 +172,7 @@ class AuthService {
     return this.#member.auth.revision === authRevision;
   }
 
-  async status(): Promise<Message> {
+  async status(): Promise<EncodedMessage> {
     await this.#member.readIndex();
     const { enabled, revision } = this.#member.auth;
     return encodeMessage(pb.AuthStatusResponse, {
@@ -181,7 +182,7 @@ class AuthService {
     });
   }
 
-  async getUser(request: Bytes, call: CallContext): Promise<Message> {
+  async getUser(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const name = decodeMessage(pb.AuthUserGetRequest, request).name ?? '';
     await this.#member.readIndex();
     const { auth } = this.#member;
@@ -189,14 +190,14 @@ class AuthService {
     return await this.#list(auth.rolesOf(name), (name) => Buffer.from(name));
   }
 
-  async listUsers(call: CallContext): Promise<Message> {
+  async listUsers(call: CallContext): Promise<EncodedMessage> {
     await this.#member.readIndex();
     const { auth } = this.#member;
     auth.checkAdmin(this.#options.callers.of(call));
     return await this.#list(auth.users(), (name) => Buffer.from(name));
   }
 
-  async getRole(request: Bytes, call: CallContext): Promise<Message> {
+  async getRole(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const role = decodeMessage(pb.AuthRoleGetRequest, request).role ?? '';
     await this.#member.readIndex();
     const { auth } = this.#member;
@@ -206,7 +207,7 @@ class AuthService {
     );
   }
 
-  async listRoles(call: CallContext): Promise<Message> {
+  async listRoles(call: CallContext): Promise<EncodedMessage> {
     await this.#member.readIndex();
     const { auth } = this.#member;
     auth.checkAdmin(this.#options.callers.of(call));
@@ -214,7 +215,7 @@ class AuthService {
   }
 
   /** All responses with a list have it in field 2, behind the header. There may be a hundred thousand items. */
-  async #list<T>(items: readonly T[], encoded: (item: T) => Bytes): Promise<Message> {
+  async #list<T>(items: readonly T[], encoded: (item: T) => Bytes): Promise<EncodedMessage> {
     const header = headerOf(this.#member);
     const writer = new ProtoWriter();
     const slices = new Slices(this.#options.clock);
@@ -228,7 +229,7 @@ class AuthService {
   }
 
   /** The response to a change is only a header. */
-  async #change(proposal: Proposal): Promise<Message> {
+  async #change(proposal: Proposal): Promise<EncodedMessage> {
     const { revision } = outcomeOf(await this.#member.propose(proposal));
     return encodeMessage(pb.AuthEnableResponse, { header: headerFields(this.#member, revision) });
   }

@@ -1,10 +1,9 @@
 /** etcdserverpb.Cluster: lists the members and changes them. Every response has all members after the change. */
 
 import { type Bytes, RequestError } from '../base/index.ts';
-import { decodeMessage, encodeMessage, uint64Of } from '../codec/index.ts';
+import { decodeMessage, type EncodedMessage, encodeMessage, uint64Of } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import type { ClusterMember, Member } from '../node/index.ts';
-import type { Message } from '../wire/index.ts';
 import { headerFields } from './header.ts';
 import { type ServiceMethods, unaryMethods } from './method-table.ts';
 
@@ -31,30 +30,30 @@ export function clusterMethods(
   });
 }
 
-async function memberList(member: Member, request: Bytes): Promise<Message> {
+async function memberList(member: Member, request: Bytes): Promise<EncodedMessage> {
   const { linearizable } = decodeMessage(pb.MemberListRequest, request);
   if (linearizable) await member.readIndex();
   return encodeMessage(pb.MemberListResponse, respond(member));
 }
 
-async function memberAdd(member: Member, request: Bytes): Promise<Message> {
+async function memberAdd(member: Member, request: Bytes): Promise<EncodedMessage> {
   const { peerURLs, isLearner } = decodeMessage(pb.MemberAddRequest, request);
   const added = await member.changes.add(checkedUrls(peerURLs), isLearner);
   return encodeMessage(pb.MemberAddResponse, { ...respond(member), member: fieldsOf(added) });
 }
 
-async function memberRemove(member: Member, request: Bytes): Promise<Message> {
+async function memberRemove(member: Member, request: Bytes): Promise<EncodedMessage> {
   await member.changes.remove(uint64Of(decodeMessage(pb.MemberRemoveRequest, request).ID));
   return encodeMessage(pb.MemberRemoveResponse, respond(member));
 }
 
-async function memberUpdate(member: Member, request: Bytes): Promise<Message> {
+async function memberUpdate(member: Member, request: Bytes): Promise<EncodedMessage> {
   const { ID, peerURLs } = decodeMessage(pb.MemberUpdateRequest, request);
   await member.changes.update(uint64Of(ID), checkedUrls(peerURLs));
   return encodeMessage(pb.MemberUpdateResponse, respond(member));
 }
 
-async function memberPromote(member: Member, request: Bytes): Promise<Message> {
+async function memberPromote(member: Member, request: Bytes): Promise<EncodedMessage> {
   await member.changes.promote(uint64Of(decodeMessage(pb.MemberPromoteRequest, request).ID));
   return encodeMessage(pb.MemberPromoteResponse, respond(member));
 }

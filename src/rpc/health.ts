@@ -4,9 +4,9 @@
  */
 
 import { type Bytes, RequestError } from '../base/index.ts';
-import { decodeMessage, encodeMessage } from '../codec/index.ts';
+import { decodeMessage, type EncodedMessage, encodeMessage } from '../codec/index.ts';
 import { grpc } from '../gen/etcd.js';
-import type { CallContext, Message, SendStream } from '../wire/index.ts';
+import type { CallContext, SendStream } from '../wire/index.ts';
 import type { ServiceMethods } from './method-table.ts';
 
 const { HealthCheckRequest, HealthCheckResponse } = grpc.health.v1;
@@ -40,7 +40,7 @@ export class ServingState {
 
 /** As in etcd, a Check that requires a leader fails without one. So clients can find a member that is partitioned. */
 export function healthMethods(state: ServingState, member: { readonly leader: bigint }): ServiceMethods {
-  const handler = (request: Bytes, call: CallContext): Message => {
+  const handler = (request: Bytes, call: CallContext): EncodedMessage => {
     if (member.leader === 0n && call.metadata.get('hasleader') === 'true') throw new RequestError('noLeader');
     return check(state, request);
   };
@@ -53,7 +53,7 @@ export function healthMethods(state: ServingState, member: { readonly leader: bi
   ];
 }
 
-function check(state: ServingState, request: Bytes): Message {
+function check(state: ServingState, request: Bytes): EncodedMessage {
   const { service } = decodeMessage(HealthCheckRequest, request);
   if (service !== '') throw new RequestError('unknownService');
   return encodeStatus(state);

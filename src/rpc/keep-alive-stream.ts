@@ -10,7 +10,7 @@
 
 import { type Bytes, type Clock, RequestError, Status } from '../base/index.ts';
 import { decodeLeaseKeepAlive, encodeLeaseResponse, ProtocolError } from '../codec/index.ts';
-import { type Member } from '../node/index.ts';
+import type { Member } from '../node/index.ts';
 import { nextTick, Slices } from '../scheduler/index.ts';
 import type { CallContext, CallStatus, DuplexStream } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
@@ -27,7 +27,7 @@ const ROUND_LEASES_MAX = 1000;
 /** Requests that may wait. At this number the stream is not read. */
 const WAITING_MAX = 4000;
 
-export class KeepAliveStream {
+export class ServerKeepAliveStream {
   readonly #member: Member;
   readonly #callers: Callers;
   readonly #clock: Clock;

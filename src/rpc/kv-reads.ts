@@ -6,10 +6,10 @@
  */
 
 import { type Bytes, RequestError } from '../base/index.ts';
-import { decodeRange, encodeFrames, listsOf } from '../codec/index.ts';
+import { decodeRange, type EncodedMessage, encodeFrames, listsOf } from '../codec/index.ts';
 import type { RangeOperation, RangeView, TxnOperation, TxnResult } from '../mvcc/index.ts';
 import type { StoreReader } from '../node/index.ts';
-import type { CallContext, Message } from '../wire/index.ts';
+import type { CallContext } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import { KvPlan } from './response/kv-plan.ts';
 import { respond } from './response/respond.ts';
@@ -38,7 +38,7 @@ export class KvReads {
   }
 
   /** Not an async function: most serializable ranges complete synchronously. */
-  range(request: Bytes, call: CallContext): Message | Promise<Message> {
+  range(request: Bytes, call: CallContext): EncodedMessage | Promise<EncodedMessage> {
     const operation = decodeRange(request);
     checkRange(operation);
     if (operation.serializable) return this.#readRange(operation, call);
@@ -47,13 +47,13 @@ export class KvReads {
   }
 
   /** Runs a transaction that only reads. The caller has validated it. */
-  async txn(operation: TxnOperation, call: CallContext): Promise<Message> {
+  async txn(operation: TxnOperation, call: CallContext): Promise<EncodedMessage> {
     if (!isSerializable(operation)) await this.#member.readIndex();
     const recheck = this.#authorize(call, operation);
     return await this.#member.reads.txn(operation, (result) => this.#respond(call, result, recheck));
   }
 
-  #readRange(operation: RangeOperation, call: CallContext): Message | Promise<Message> {
+  #readRange(operation: RangeOperation, call: CallContext): EncodedMessage | Promise<EncodedMessage> {
     const recheck = this.#authorize(call, operation);
     const { reads } = this.#member;
     const started = reads.clock.now();
@@ -68,7 +68,11 @@ export class KvReads {
     return response;
   }
 
-  #respond(call: CallContext, result: RangeView | TxnResult, recheck: () => void): Message | Promise<Message> {
+  #respond(
+    call: CallContext,
+    result: RangeView | TxnResult,
+    recheck: () => void,
+  ): EncodedMessage | Promise<EncodedMessage> {
     const { reads } = this.#member;
     const plan = new KvPlan(reads, listsOf(result), REMEDY, (written) => {
       recheck();

@@ -11,6 +11,7 @@ import {
   decodeDeleteRange,
   decodePut,
   decodeTxn,
+  type EncodedMessage,
   encodeFrames,
   encodeHeader,
   listsOf,
@@ -18,7 +19,7 @@ import {
 import { checkTxnRead } from '../machine/index.ts';
 import { mayWrite, type OperationResult } from '../mvcc/index.ts';
 import type { Member, Outcome, Proposal } from '../node/index.ts';
-import type { CallContext, Message } from '../wire/index.ts';
+import type { CallContext } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerOf } from './header.ts';
 import { type AuthorizeRead, KvReads } from './kv-reads.ts';
@@ -77,7 +78,7 @@ class KvService {
   }
 
   /** The hottest path. Not an async function: that would allocate some three more objects for each call. */
-  put(request: Bytes, call: CallContext): Promise<Message> {
+  put(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const operation = decodePut(request);
     checkPut(operation);
     const proposal = {
@@ -90,17 +91,17 @@ class KvService {
     return operation.prevKv ? this.#write(proposal, call) : this.#propose(proposal).then(this.#headerOnly);
   }
 
-  readonly #headerOnly = (outcome: Outcome): Message =>
+  readonly #headerOnly = (outcome: Outcome): EncodedMessage =>
     encodeHeader(headerOf(this.#member, resultOf(outcome).revision));
 
-  async deleteRange(request: Bytes, call: CallContext): Promise<Message> {
+  async deleteRange(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const operation = decodeDeleteRange(request);
     checkDeleteRange(operation);
     const by = this.#options.callers.of(call);
     return await this.#write({ kind: 'deleteRange', request, by, decoded: operation, caller: call }, call);
   }
 
-  async txn(request: Bytes, call: CallContext): Promise<Message> {
+  async txn(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const operation = decodeTxn(request, this.#options.txnOpsMax);
     checkTxn(operation, this.#options.txnOpsMax);
     if (!mayWrite(operation)) return await this.#reads.txn(operation, call);
@@ -108,7 +109,7 @@ class KvService {
     return await this.#write({ kind: 'txn', request, by, decoded: operation, caller: call }, call);
   }
 
-  async compact(request: Bytes, call: CallContext): Promise<Message> {
+  async compact(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const operation: CompactionOperation = decodeCompaction(request);
     const result = resultOf(
       await this.#propose({ kind: 'compaction', request, by: this.#options.callers.of(call), caller: call }),
@@ -119,7 +120,7 @@ class KvService {
   }
 
   /** Proposes a write whose result may have ranges or previous values. They are read after it is applied. */
-  async #write(proposal: Proposal, call: CallContext): Promise<Message> {
+  async #write(proposal: Proposal, call: CallContext): Promise<EncodedMessage> {
     const { reads } = this.#member;
     let release: (() => void) | undefined;
     const applied = (outcome: Outcome): void => {

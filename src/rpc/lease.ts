@@ -8,6 +8,7 @@ import {
   decodeLeaseGrant,
   decodeLeaseRevoke,
   decodeMessage,
+  type EncodedMessage,
   encodeHeader,
   encodeLeaseResponse,
   int64Of,
@@ -17,9 +18,9 @@ import {
   writeHeader,
 } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
-import type { CallContext, Message } from '../wire/index.ts';
+import type { CallContext } from '../wire/index.ts';
 import { headerOf } from './header.ts';
-import { type KeepAliveOptions, KeepAliveStream } from './keep-alive-stream.ts';
+import { type KeepAliveOptions, ServerKeepAliveStream } from './keep-alive-stream.ts';
 import { type ServiceMethods, unaryMethods } from './method-table.ts';
 import { respond } from './response/respond.ts';
 
@@ -36,18 +37,26 @@ export function leaseMethods(options: LeaseOptions): ServiceMethods {
     }),
     [
       '/etcdserverpb.Lease/LeaseKeepAlive',
-      { kind: 'duplex', handler: (stream, call) => new KeepAliveStream(options, stream, call).serve() },
+      { kind: 'duplex', handler: (stream, call) => new ServerKeepAliveStream(options, stream, call).serve() },
     ],
   ];
 }
 
-async function leaseGrant({ callers, member }: LeaseOptions, request: Bytes, call: CallContext): Promise<Message> {
+async function leaseGrant(
+  { callers, member }: LeaseOptions,
+  request: Bytes,
+  call: CallContext,
+): Promise<EncodedMessage> {
   const wanted = decodeLeaseGrant(request);
   const { id, ttl, revision } = await member.leases.grant(wanted.id, wanted.ttl, callers.of(call), call);
   return encodeLeaseResponse(headerOf(member, revision), id, ttl);
 }
 
-async function leaseRevoke({ callers, member }: LeaseOptions, request: Bytes, call: CallContext): Promise<Message> {
+async function leaseRevoke(
+  { callers, member }: LeaseOptions,
+  request: Bytes,
+  call: CallContext,
+): Promise<EncodedMessage> {
   const revision = await member.leases.revoke(decodeLeaseRevoke(request).id, callers.of(call), call);
   return encodeHeader(headerOf(member, revision));
 }
@@ -56,7 +65,7 @@ async function leaseRevoke({ callers, member }: LeaseOptions, request: Bytes, ca
  * LeaseTimeToLiveResponse { header = 1, ID = 2, TTL = 3, grantedTTL = 4, keys = 5 }. The time comes from the leader,
  * the keys from this member's store: those of the revision in the header.
  */
-async function leaseTimeToLive(options: LeaseOptions, request: Bytes, call: CallContext): Promise<Message> {
+async function leaseTimeToLive(options: LeaseOptions, request: Bytes, call: CallContext): Promise<EncodedMessage> {
   const { callers, clock, member } = options;
   const { ID, keys: withKeys } = decodeMessage(pb.LeaseTimeToLiveRequest, request);
   const id = int64Of(ID);
@@ -97,7 +106,7 @@ function* writeKeys(out: ListWriter, runs: Iterable<readonly Key[]>): Steps<void
  * LeaseLeasesResponse { header = 1, leases = 2 { ID = 1 } }. As in etcd, only for users who may read the keys of every
  * lease.
  */
-async function leaseLeases({ callers, clock, member }: LeaseOptions, call: CallContext): Promise<Message> {
+async function leaseLeases({ callers, clock, member }: LeaseOptions, call: CallContext): Promise<EncodedMessage> {
   const ids = await member.leases.list();
   const caller = callers.of(call);
   const isRoot = member.auth.allowsAll(caller.username);

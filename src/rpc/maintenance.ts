@@ -11,10 +11,10 @@ import {
   SERVER_VERSION,
   STORAGE_VERSION,
 } from '../base/index.ts';
-import { decodeMessage, encodeMessage, uint64Of } from '../codec/index.ts';
+import { decodeMessage, type EncodedMessage, encodeMessage, uint64Of } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
 import type { Alarm, Member, MemoryStatus, StoreReader } from '../node/index.ts';
-import type { CallContext, Message } from '../wire/index.ts';
+import type { CallContext } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerFields } from './header.ts';
 import { type ServiceMethods, unaryMethods } from './method-table.ts';
@@ -48,7 +48,7 @@ export function storeMaintenanceMethods(member: StoreReader): ServiceMethods {
   });
 }
 
-export function status(member: StoreReader): Message {
+export function status(member: StoreReader): EncodedMessage {
   const now = member.status();
   // The trailing space is part of protobuf's text format, and so of etcd's response.
   const errors = now.alarms.map(({ memberId, type }) => `memberID:${memberId} alarm:${type.toUpperCase()} `);
@@ -86,7 +86,7 @@ const ALARM_TYPES: Readonly<Record<Alarm['type'], number>> = { nospace: 1, corru
 const alarmFields = (one: Alarm): object => ({ memberID: one.memberId, alarm: ALARM_TYPES[one.type] });
 
 /** Alarms belong to the cluster, so even listing them goes through the log. */
-async function alarm(member: Member, request: Bytes, by: Caller, call: CallContext): Promise<Message> {
+async function alarm(member: Member, request: Bytes, by: Caller, call: CallContext): Promise<EncodedMessage> {
   const outcome = await member.propose({ kind: 'alarm', request, by, caller: call });
   if (!outcome.ok) throw new RequestError(outcome.error);
   if (outcome.result.kind !== 'alarm') throw new Error(`an alarm request came to ${outcome.result.kind}`);
@@ -97,7 +97,7 @@ async function alarm(member: Member, request: Bytes, by: Caller, call: CallConte
   });
 }
 
-async function hashKv(member: StoreReader, request: Bytes): Promise<Message> {
+async function hashKv(member: StoreReader, request: Bytes): Promise<EncodedMessage> {
   const { revision } = decodeMessage(pb.HashKVRequest, request);
   const at = await member.hashKv(Number(revision));
   return encodeMessage(pb.HashKVResponse, {
@@ -112,19 +112,19 @@ async function hashKv(member: StoreReader, request: Bytes): Promise<Message> {
  * etcd hashes its whole database file, which differs between members anyway. Here there is no such file; the response
  * is the store's hash.
  */
-async function hash(member: StoreReader): Promise<Message> {
+async function hash(member: StoreReader): Promise<EncodedMessage> {
   const at = await member.hashKv(0);
   return encodeMessage(pb.HashResponse, { header: headerFields(member), hash: at.hash });
 }
 
 /** The response is empty, as etcd's is. */
-async function defragment(member: StoreReader): Promise<Message> {
+async function defragment(member: StoreReader): Promise<EncodedMessage> {
   await member.defragment();
   return EMPTY_BYTES;
 }
 
 /** The response has no header, as etcd's has none. */
-async function moveLeader(member: Member, request: Bytes): Promise<Message> {
+async function moveLeader(member: Member, request: Bytes): Promise<EncodedMessage> {
   const { targetID } = decodeMessage(pb.MoveLeaderRequest, request);
   await member.changes.moveLeader(uint64Of(targetID));
   return EMPTY_BYTES;
@@ -145,7 +145,7 @@ const [, MAJOR = '', MINOR = ''] = VERSION.exec(CLUSTER_VERSION) ?? [];
  *                        abc          rejected: not a version
  *     CANCEL                          rejected: no downgrade is in progress
  */
-export function downgrade(member: Member, request: Bytes): Message {
+export function downgrade(member: Member, request: Bytes): EncodedMessage {
   const { action, version } = decodeMessage(pb.DowngradeRequest, request);
   if (action !== pb.DowngradeRequest.DowngradeAction.CANCEL) throw new RequestError(downgradeRejection(version ?? ''));
   return encodeMessage(pb.DowngradeResponse, {

@@ -8,10 +8,17 @@
  */
 
 import { type Bytes, type Failpoints, present, RequestError } from '../base/index.ts';
-import { decodeRange, encodeRangeStreamFrames, ListWriter, listsOf, type WrittenList } from '../codec/index.ts';
+import {
+  decodeRange,
+  type EncodedMessage,
+  encodeRangeStreamFrames,
+  ListWriter,
+  listsOf,
+  type WrittenList,
+} from '../codec/index.ts';
 import type { RangeOperation } from '../mvcc/index.ts';
 import { Slices } from '../scheduler/index.ts';
-import { type CallContext, type Message, type ServerStreamHandler, Writable } from '../wire/index.ts';
+import { type CallContext, type ServerStreamHandler, Writable } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import type { KvReadOptions } from './kv-reads.ts';
 import { KvPlan } from './response/kv-plan.ts';
@@ -65,7 +72,7 @@ async function* chunksOf(
   { member, requestBytesMax }: RangeStreamOptions,
   operation: RangeOperation,
   call: CallContext,
-): AsyncGenerator<Message> {
+): AsyncGenerator<EncodedMessage> {
   const { reads } = member;
   const slices = new Slices(reads.clock);
   let left = operation.limit === 0 ? Number.POSITIVE_INFINITY : operation.limit;
@@ -98,7 +105,7 @@ async function* sortedChunksOf(
   { member }: RangeStreamOptions,
   operation: RangeOperation,
   call: CallContext,
-): AsyncGenerator<Message> {
+): AsyncGenerator<EncodedMessage> {
   const { reads } = member;
   const view = reads.view(operation);
   const sortBytesMax = sortBytesMaxOf(reads.budget);
@@ -136,7 +143,7 @@ function newChunk(): ListWriter {
   return out;
 }
 
-function finished(out: ListWriter, frames: readonly Bytes[]): Message {
+function finished(out: ListWriter, frames: readonly Bytes[]): EncodedMessage {
   out.gap();
   out.end();
   return out.take(frames);

@@ -7,11 +7,11 @@
  */
 
 import { type Bytes, type Clock, RequestError, STORAGE_VERSION } from '../base/index.ts';
-import { ProtoWriter, writeHeader } from '../codec/index.ts';
+import { type EncodedMessage, ProtoWriter, writeHeader } from '../codec/index.ts';
 import type { Member } from '../node/index.ts';
 import { Slices, withTimeout } from '../scheduler/index.ts';
 import type { SavedSnapshot } from '../snapshot/index.ts';
-import { type CallContext, type Message, type Method, type SendStream, Writable } from '../wire/index.ts';
+import { type CallContext, type Method, type SendStream, Writable } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 
 /** Eight times as much as etcd sends in a message. Some clients take at most 4 MB. */
@@ -44,7 +44,7 @@ async function sendSnapshot(member: Member, clock: Clock, stream: SendStream, ca
   }
 }
 
-async function* messagesOf(member: Member, clock: Clock, snapshot: SavedSnapshot): AsyncIterable<Message> {
+async function* messagesOf(member: Member, clock: Clock, snapshot: SavedSnapshot): AsyncIterable<EncodedMessage> {
   const slices = new Slices(clock);
   let remainingBytes = snapshot.bytes;
   for await (const chunk of snapshot.chunks) {
@@ -60,7 +60,7 @@ async function* messagesOf(member: Member, clock: Clock, snapshot: SavedSnapshot
 }
 
 /** etcdserverpb.SnapshotResponse. The blob is copied, so the chunk that it belongs to can be used again. */
-function encodeBlob(member: Member, blob: Bytes, remainingBytes: number): Message {
+function encodeBlob(member: Member, blob: Bytes, remainingBytes: number): EncodedMessage {
   const writer = new ProtoWriter(blob.length, true);
   writer.bytesField(4, VERSION);
   writer.copied(blob);

@@ -4,7 +4,7 @@ import type { Clock, Logger } from '../base/index.ts';
 import type { UpstreamConfig } from '../config/index.ts';
 import { channelOpener, type LogThrottle, type PeerTls } from '../peer/index.ts';
 import { type Problem, Upstream } from '../replica/index.ts';
-import { Credentials } from '../tls/index.ts';
+import { TlsCredentials } from '../tls/index.ts';
 
 export interface OpenUpstreamOptions {
   readonly config: UpstreamConfig;
@@ -68,6 +68,6 @@ function upstreamTls({ config, clock, logger }: OpenUpstreamOptions): PeerTls | 
   const { endpoints, files, server } = config;
   if (!endpoints.some((url) => url.startsWith('https:'))) return undefined;
   const { protocol } = server.tls;
-  const credentials = new Credentials({ purpose: 'calls to the upstream', files, protocol, clock, logger });
+  const credentials = new TlsCredentials({ purpose: 'calls to the upstream', files, protocol, clock, logger });
   return { credentials, allowed: { commonNames: [], hostnames: [] }, verifies: true };
 }

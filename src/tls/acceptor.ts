@@ -13,7 +13,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls';
 import { type Clock, messageOf, type Timer } from '../base/index.ts';
-import type { Credentials, CurrentCredentials } from './credentials.ts';
+import type { CurrentCredentials, TlsCredentials } from './credentials.ts';
 import { type AllowedNames, nameProblem } from './names.ts';
 
 /** The time from the connection to the end of the handshake. */
@@ -28,7 +28,7 @@ export interface RejectedConnection {
 export type OnRejected = (rejected: RejectedConnection) => void;
 
 export interface TlsPolicy {
-  readonly credentials: Credentials;
+  readonly credentials: TlsCredentials;
   readonly clock: Clock;
   /** Whether the client must show a certificate of one of the CAs. */
   readonly requireCertificate: boolean;

@@ -38,7 +38,7 @@ export interface TlsProtocol {
   readonly ciphers: readonly string[];
 }
 
-export interface CredentialsOptions {
+export interface TlsCredentialsOptions {
   /** The purpose of the credentials, for the log. */
   readonly purpose: string;
   readonly files: CredentialFiles;
@@ -60,8 +60,8 @@ export interface FileEnd extends FlagFile {
   readonly at: number;
 }
 
-export class Credentials {
-  readonly #options: CredentialsOptions;
+export class TlsCredentials {
+  readonly #options: TlsCredentialsOptions;
   #current: CurrentCredentials;
   /** The state of the files when they were last read, valid or not. */
   #state: string;
@@ -71,7 +71,7 @@ export class Credentials {
   #remindedAt = Number.NEGATIVE_INFINITY;
 
   /** Throws CredentialError. */
-  constructor(options: CredentialsOptions) {
+  constructor(options: TlsCredentialsOptions) {
     this.#options = options;
     this.#lookedAt = options.clock.now();
     this.#state = stateOf(options.files);

@@ -6,7 +6,8 @@
  */
 
 import { type Bytes, Fifo } from '../base/index.ts';
-import type { CallStatus, DuplexStream, Message } from './port.ts';
+import type { EncodedMessage } from '../codec/index.ts';
+import type { CallStatus, DuplexStream } from './port.ts';
 
 export interface HeldStreamOptions {
   /** Called with each message. If it returns a promise, the message waits for it; a rejection ends the stream. */
@@ -52,7 +53,7 @@ export class HeldStream implements DuplexStream {
     if (!this.#wantsPause) this.#stream.resume();
   }
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     return this.#stream.write(message);
   }
 

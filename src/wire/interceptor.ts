@@ -16,8 +16,9 @@
  */
 
 import { assert, type Bytes, unreachable } from '../base/index.ts';
+import type { EncodedMessage } from '../codec/index.ts';
 import { HeldStream } from './held-stream.ts';
-import type { CallContext, DuplexStream, Message, Method, SendStream } from './port.ts';
+import type { CallContext, DuplexStream, Method, SendStream } from './port.ts';
 
 /** The arguments of a handler of any kind. */
 export type Call = { readonly context: CallContext } & (
@@ -27,7 +28,7 @@ export type Call = { readonly context: CallContext } & (
 );
 
 /** The response of a unary call. A streaming call has none, and may outlive its handler. */
-export type CallResult = Message | undefined | Promise<Message | undefined>;
+export type CallResult = EncodedMessage | undefined | Promise<EncodedMessage | undefined>;
 
 /** Handles a call. An error, thrown or as a rejection, becomes the call's status. */
 export type CallHandler = (call: Call) => CallResult;
@@ -63,7 +64,7 @@ export function methodOf(kind: Method['kind'], handle: CallHandler): Method {
       return {
         kind,
         handler: (request, context) =>
-          handle({ context, kind, request, stream: undefined }) as Message | Promise<Message>,
+          handle({ context, kind, request, stream: undefined }) as EncodedMessage | Promise<EncodedMessage>,
       };
     case 'serverStream':
       return { kind, handler: (request, stream, context) => handle({ context, kind, request, stream }) as Done };

@@ -6,8 +6,8 @@
  */
 
 import { Fifo } from '../base/index.ts';
-import { isStreamed, type StreamedMessage } from '../codec/index.ts';
-import type { CallStatus, Message, SendStream } from './port.ts';
+import { type EncodedMessage, isStreamed, type StreamedMessage } from '../codec/index.ts';
+import type { CallStatus, SendStream } from './port.ts';
 
 /** The call, as the pump uses it. `write` and `end` are called only while the pump is idle. */
 export interface PumpTarget extends Pick<SendStream, 'write' | 'end'> {
@@ -22,7 +22,7 @@ export interface PumpTarget extends Pick<SendStream, 'write' | 'end'> {
 export class MessagePump {
   readonly #target: PumpTarget;
   /** Few: the handler is under backpressure. */
-  readonly #waiting = new Fifo<Message>();
+  readonly #waiting = new Fifo<EncodedMessage>();
   #status: CallStatus | undefined;
   #isBusy = false;
 
@@ -36,7 +36,7 @@ export class MessagePump {
   }
 
   /** Takes a streamed message, or any message while it is busy. Always applies backpressure. */
-  write(message: Message): false {
+  write(message: EncodedMessage): false {
     if (this.#status !== undefined) return false;
     this.#waiting.push(message);
     if (!this.#isBusy) this.#run().catch((error: unknown) => this.#target.fail(error));

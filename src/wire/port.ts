@@ -3,14 +3,12 @@
  * backpressure, not the library or the protocol. native/ and grpc-js/ implement it.
  *
  * Messages are bytes in both directions, without gRPC's five-byte prefix. A response may be a list of chunks, which are
- * sent as one message, so that bytes which are already encoded need not be copied.
+ * sent as one message, so that bytes which are already encoded need not be copied. Do not change a message after
+ * handing it over.
  */
 
 import type { Bytes, Status } from '../base/index.ts';
 import type { EncodedMessage } from '../codec/index.ts';
-
-/** One message: bytes, chunks of it in order, or a StreamedMessage. Do not change it after handing it over. */
-export type Message = EncodedMessage;
 
 /** How a call ended. `message` is what the client sees as grpc-message. */
 export interface CallStatus {
@@ -45,7 +43,7 @@ export interface CallContext {
  * Handles a unary call. Throws (or rejects with) a RequestError for a status of the table. Any other error becomes
  * Internal and is logged.
  */
-export type UnaryHandler = (request: Bytes, call: CallContext) => Message | Promise<Message>;
+export type UnaryHandler = (request: Bytes, call: CallContext) => EncodedMessage | Promise<EncodedMessage>;
 
 /** The sending side of a stream. */
 export interface SendStream {
@@ -53,7 +51,7 @@ export interface SendStream {
    * Sends a message. Returns false if enough is buffered: wait for onWritable before the next one. A write after the
    * end is ignored.
    */
-  write(message: Message): boolean;
+  write(message: EncodedMessage): boolean;
   /** Fires each time a write may follow one that returned false. One listener. */
   onWritable(listener: () => void): void;
   /** Ends the call, with Status.ok if no status is given. Further calls do nothing. */

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeRaftMessage, encodeRaftMessage, ProtocolError } from '../../src/codec/index.ts';
 import { watchraftpb as pb } from '../../src/gen/etcd.js';
-import type { Configuration, Entry, Message, MessageBody, Proposal } from '../../src/raft/index.ts';
+import type { Configuration, Entry, Message, MessageBody, RaftProposal } from '../../src/raft/index.ts';
 
 const number = fc.maxSafeNat();
 const id = fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }).map((value) => value.toString(16));
@@ -26,7 +26,7 @@ const changes = fc.array(
     maxLength: 3,
   },
 );
-const proposal: fc.Arbitrary<Proposal> = fc.oneof(
+const proposal: fc.Arbitrary<RaftProposal> = fc.oneof(
   fc.record({ kind: fc.constant('normal' as const), data }),
   fc.record({
     kind: fc.constant('configuration' as const),

@@ -11,7 +11,7 @@ import {
 } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Outcome, Proposal } from '../../src/node/index.ts';
-import type { MemoryLimits } from '../../src/node/quota/memory-quota.ts';
+import type { NodeMemoryLimits } from '../../src/node/quota/memory-quota.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 
 const LIMIT_BYTES = 300_000;
@@ -87,7 +87,7 @@ test.each([1, 3])('in a cluster of %i, one member of which has little memory', a
 });
 
 /** One member with these limits, and whether it takes a proposal. */
-async function limited(memory: MemoryLimits) {
+async function limited(memory: NodeMemoryLimits) {
   const cluster = new MemoryCluster(1, { settingsOf: () => ({ memory }) });
   await cluster.start();
   await cluster.leader();

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import type { StoreHash } from '../../src/codec/index.ts';
+import type { ReportedHash } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { Alarm } from '../../src/machine/index.ts';
 import { differing } from '../../src/node/maintenance/store-comparison.ts';
@@ -71,9 +71,9 @@ test('a single difference is not believed', async () => {
   expect(alarms(leader)).toEqual([]);
 });
 
-const at = (hash: number, compactRevision = -1): StoreHash => ({ hash, compactRevision });
+const at = (hash: number, compactRevision = -1): ReportedHash => ({ hash, compactRevision });
 
-test.each<[string, readonly (readonly [bigint, StoreHash | undefined])[], readonly bigint[]]>([
+test.each<[string, readonly (readonly [bigint, ReportedHash | undefined])[], readonly bigint[]]>([
   [
     'all equal',
     [

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Authority } from '../../cluster/certificates/index.ts';
 import { RealClock } from '../../src/clock/index.ts';
 import { channelOpener, fetchMembers, type OpenChannel } from '../../src/peer/index.ts';
-import { type AllowedNames, addressProblem, Credentials, type RejectedConnection } from '../../src/tls/index.ts';
+import { type AllowedNames, addressProblem, type RejectedConnection, TlsCredentials } from '../../src/tls/index.ts';
 import { PortMux } from '../../src/wire/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { CLUSTER_ID, GrpcWorld, heartbeat, Inbox, installSnapshot, TestSnapshot } from '../support/peer-world.ts';
@@ -38,13 +38,13 @@ async function credentialsOf(
   issuer?: Authority,
   hosts = HOSTS,
   trusted?: Authority,
-): Promise<Credentials> {
+): Promise<TlsCredentials> {
   const files = new CertificateFiles(join(directory, String(number++)));
   const ca = await authority();
   const pair = files.writePair(await (issuer ?? ca).issue({ commonName, hosts }));
   const trustedCas = files.write('ca', (trusted ?? ca).cert);
   const logger = new MemoryLogger();
-  return new Credentials({
+  return new TlsCredentials({
     purpose: 'test',
     files: { ...pair, trustedCas },
     protocol: PROTOCOL,
@@ -62,7 +62,7 @@ async function opener(commonName: string, issuer?: Authority, allowed = ANY): Pr
 }
 
 /** Starts member 2, which requires client certificates. Returns its URL. */
-async function serve(allowed = ANY, own?: Credentials): Promise<string> {
+async function serve(allowed = ANY, own?: TlsCredentials): Promise<string> {
   const tls = {
     credentials: own ?? (await credentialsOf('two')),
     clock: new RealClock(),
@@ -136,7 +136,7 @@ test.each([
   const url = await serve();
   const files = new CertificateFiles(join(directory, 'dialer'));
   const trusted = isForeign ? await Authority.make('another CA') : await authority();
-  const credentials = new Credentials({
+  const credentials = new TlsCredentials({
     purpose: 'test',
     files: { trustedCas: files.write('ca', trusted.cert) },
     protocol: PROTOCOL,

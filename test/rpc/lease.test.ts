@@ -1,8 +1,9 @@
 import { expect, test, vi } from 'vitest';
 import { type Clock, present, RequestError, Status } from '../../src/base/index.ts';
+import type { EncodedMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { leaseMethods } from '../../src/rpc/lease.ts';
-import type { CallContext, CallStatus, DuplexStream, Message } from '../../src/wire/index.ts';
+import type { CallContext, CallStatus, DuplexStream } from '../../src/wire/index.ts';
 import { FakeMember } from '../support/fake-member.ts';
 import { leasesOf } from '../support/lease-book.ts';
 import { longResponse } from '../support/long-response.ts';
@@ -22,7 +23,7 @@ class FakeStream implements DuplexStream {
   halfClose: () => void = () => undefined;
   writable: () => void = () => undefined;
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     const { ID, TTL } = pb.LeaseKeepAliveResponse.decode(message as Uint8Array);
     this.responses.push(`${ID.toString()}: ${TTL.toString()}`);
     return !this.isFull;

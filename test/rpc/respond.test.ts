@@ -2,10 +2,16 @@
 
 import { expect, test } from 'vitest';
 import { type Bytes, Status, type Steps } from '../../src/base/index.ts';
-import { collected, fragmentsOf, isStreamed, joined, type ListWriter } from '../../src/codec/index.ts';
+import {
+  collected,
+  type EncodedMessage,
+  fragmentsOf,
+  isStreamed,
+  joined,
+  type ListWriter,
+} from '../../src/codec/index.ts';
 import { ResponseBudget } from '../../src/node/index.ts';
 import { respond } from '../../src/rpc/response/respond.ts';
-import type { Message } from '../../src/wire/index.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { FakeCall } from './watch/conversation.ts';
 
@@ -23,7 +29,12 @@ class Server {
   rowsRead = 0;
   retained = 0;
 
-  async request(rows: number, kind: 'read' | 'write', call = new FakeCall(), scratchBytes = 0): Promise<Message> {
+  async request(
+    rows: number,
+    kind: 'read' | 'write',
+    call = new FakeCall(),
+    scratchBytes = 0,
+  ): Promise<EncodedMessage> {
     const retain = (): (() => void) => {
       let isRetained = true;
       this.retained++;
@@ -52,7 +63,7 @@ class Server {
   }
 }
 
-async function expectWhole(message: Message, rows: number): Promise<void> {
+async function expectWhole(message: EncodedMessage, rows: number): Promise<void> {
   const fields = Array.from({ length: rows }, (_, index) => [Buffer.of(0x0a, 0x8d, 0x4e), rowOf(index)]);
   const expected = Buffer.concat([Buffer.from('<'), ...fields.flat(), Buffer.from('>')]);
   if (isStreamed(message)) expect(message.streamedBytes).toBe(expected.length);

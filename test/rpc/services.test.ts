@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { type ErrorCode, RequestError, Status } from '../../src/base/index.ts';
-import { collected, joined, ProtocolError } from '../../src/codec/index.ts';
+import { collected, type EncodedMessage, joined, ProtocolError } from '../../src/codec/index.ts';
 import { grpc, mvccpb, etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { RangeOperation, RangeResult } from '../../src/mvcc/index.ts';
 import type { Outcome } from '../../src/node/index.ts';
 import { METHOD_TABLE, receiveBytesMax, ServingState, services } from '../../src/rpc/index.ts';
 import { WatchableStore } from '../../src/watch/index.ts';
-import type { CallContext, CallStatus, Message, Methods, SendStream } from '../../src/wire/index.ts';
+import type { CallContext, CallStatus, Methods, SendStream } from '../../src/wire/index.ts';
 import { FakeMember } from '../support/fake-member.ts';
 import { lazyResult } from '../support/read-results.ts';
 import { signal } from '../support/signal.ts';
@@ -251,7 +251,7 @@ interface Streamed {
 function recorder(streamed: Streamed, held: boolean): SendStream {
   let writable: (() => void) | undefined;
   return {
-    write(message: Message) {
+    write(message: EncodedMessage) {
       streamed.messages.push(pb.RangeStreamResponse.decode(joined(message)).toJSON());
       if (held) setImmediate(() => writable?.());
       return !held;

@@ -5,7 +5,7 @@
 
 import { type Prng, pick } from '../../src/base/index.ts';
 import { raftId } from '../../src/codec/index.ts';
-import type { ClusterMember, MembershipChanges } from '../../src/node/index.ts';
+import type { ClusterMember, MembershipAccess } from '../../src/node/index.ts';
 import type { SimulatedClock } from '../support/simulated-clock.ts';
 import type { Birth, SimulatedMember } from './member.ts';
 import { MEMBERS_MAX } from './settings.ts';
@@ -187,7 +187,7 @@ export class Operator {
     return those.length === 0 ? undefined : pick(this.#options.prng, those);
   }
 
-  #request(contact: SimulatedMember, what: string, change: (changes: MembershipChanges) => Promise<void>): void {
+  #request(contact: SimulatedMember, what: string, change: (changes: MembershipAccess) => Promise<void>): void {
     const { trace, failed } = this.#options;
     const { life } = contact;
     const changes = contact.serving?.changes;

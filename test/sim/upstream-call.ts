@@ -7,7 +7,7 @@
  */
 
 import { assert, type Bytes, below, type Prng, Status } from '../../src/base/index.ts';
-import { collected, isStreamed, joined } from '../../src/codec/index.ts';
+import { collected, type EncodedMessage, isStreamed, joined } from '../../src/codec/index.ts';
 import type { ConnectionCall, WireConnection } from '../../src/replica/upstream/connection.ts';
 import type {
   CallContext,
@@ -15,7 +15,6 @@ import type {
   CallMetadata,
   CallStatus,
   DuplexStream,
-  Message,
   Methods,
 } from '../../src/wire/index.ts';
 import type { SimulatedClock } from '../support/simulated-clock.ts';
@@ -162,7 +161,7 @@ class MemoryCall implements ConnectionCall {
     this.#toMember(() => this.#served.begin(connection.options));
   }
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     const bytes = copyOf(message);
     this.#toMember(() => this.#served.receive(bytes));
     return true;
@@ -300,7 +299,7 @@ class ServedCall implements CallContext, DuplexStream {
 
   // ---- for the handler ----
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     if (this.#isOver) return false;
     assert(!this.#isCollecting, 'a write while a streamed message is being sent');
     if (isStreamed(message)) {
@@ -360,8 +359,8 @@ class ServedCall implements CallContext, DuplexStream {
     }
   }
 
-  async #writeCollected(message: Message): Promise<void> {
-    let whole: Message;
+  async #writeCollected(message: EncodedMessage): Promise<void> {
+    let whole: EncodedMessage;
     try {
       whole = await collected(message);
     } catch (error) {
@@ -384,4 +383,4 @@ class ServedCall implements CallContext, DuplexStream {
 }
 
 /** Copies a message, because a received one shares no memory with the sent one. */
-const copyOf = (message: Message): Bytes => Buffer.from(joined(message));
+const copyOf = (message: EncodedMessage): Bytes => Buffer.from(joined(message));

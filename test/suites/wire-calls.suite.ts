@@ -3,8 +3,8 @@
 import * as grpc from '@grpc/grpc-js';
 import { afterEach, describe, expect, test } from 'vitest';
 import { RequestError, Status } from '../../src/base/index.ts';
-import { ProtocolError } from '../../src/codec/index.ts';
-import { type CallContext, type CallObserver, type Message, unobserved } from '../../src/wire/index.ts';
+import { type EncodedMessage, ProtocolError } from '../../src/codec/index.ts';
+import { type CallContext, type CallObserver, unobserved } from '../../src/wire/index.ts';
 import { signal } from '../support/signal.ts';
 import { responseOf } from '../support/wire-client.ts';
 import {
@@ -87,13 +87,13 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
     test.each([
       [
         'thrown',
-        (error: Error): Message => {
+        (error: Error): EncodedMessage => {
           throw error;
         },
       ],
       [
         'rejected with',
-        async (error: Error): Promise<Message> => {
+        async (error: Error): Promise<EncodedMessage> => {
           throw error;
         },
       ],
@@ -273,7 +273,7 @@ export function wireCallsSuite(name: string, makeServer: MakeServer): void {
           const how = text(request);
           note(how, call);
           if (how === 'rejected') throw new RequestError('noLeader');
-          return how === 'late' ? new Promise<Message>(() => {}) : request;
+          return how === 'late' ? new Promise<EncodedMessage>(() => {}) : request;
         }),
         [OTHER]: duplex((stream, call) => {
           note('conversation', call);

@@ -10,7 +10,7 @@ import {
   type LeaseAccess,
   type Member,
   type MemberStatus,
-  type MembershipChanges,
+  type MembershipAccess,
   type Outcome,
   type Proposal,
   type Reads,
@@ -58,7 +58,7 @@ export class FakeMember implements Member {
 
   /** Records the request, and does what `change` does. */
   change: () => Promise<void> = async () => {};
-  readonly changes: MembershipChanges = {
+  readonly changes: MembershipAccess = {
     add: async (peerUrls, isLearner) => {
       this.calls.push(`add ${peerUrls.join()} ${isLearner ? 'learner' : 'voter'}`);
       await this.change();

@@ -9,9 +9,9 @@ import { Authority, type Issued, type Subject } from '../../cluster/certificates
 import { RealClock } from '../../src/clock/index.ts';
 import {
   type CredentialFiles,
-  Credentials,
   type FlagFile,
   type RejectedConnection,
+  TlsCredentials,
   type TlsPolicy,
   type TlsProtocol,
 } from '../../src/tls/index.ts';
@@ -82,7 +82,7 @@ export async function serveTls(options: ServeOptions): Promise<TlsPort> {
   const rejected: RejectedConnection[] = [];
   const clientPort = await plainPort((one) => rejected.push(one), methods, wire);
   const { port } = await clientPort.listen('127.0.0.1', 0, {
-    credentials: new Credentials({ purpose: 'test', files, protocol, needsCurrentLists, clock, logger }),
+    credentials: new TlsCredentials({ purpose: 'test', files, protocol, needsCurrentLists, clock, logger }),
     clock,
     requireCertificate: false,
     allowed: { commonNames: [], hostnames: [] },

@@ -1,12 +1,12 @@
 /** Shared by the parts of the wire suite: a server behind a port, its client, and helpers for handlers. */
 
 import { expect } from 'vitest';
+import type { EncodedMessage } from '../../src/codec/index.ts';
 import {
   type CallContext,
   type DuplexStream,
   type GrpcServer,
   type GrpcServerOptions,
-  type Message,
   type Method,
   PortMux,
   type SendStream,
@@ -27,7 +27,9 @@ export const OTHER = '/test.Test/Other';
 export const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
 export const bytes = (content: string): Buffer => Buffer.from(content);
 
-export function unary(handler: (request: Uint8Array, call: CallContext) => Message | Promise<Message>): Method {
+export function unary(
+  handler: (request: Uint8Array, call: CallContext) => EncodedMessage | Promise<EncodedMessage>,
+): Method {
   return { kind: 'unary', handler };
 }
 

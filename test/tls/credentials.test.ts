@@ -6,7 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SILENT_LOGGER } from '../../src/base/index.ts';
-import { type CredentialFiles, Credentials, cipherSuite, LOOK_MS } from '../../src/tls/index.ts';
+import { type CredentialFiles, cipherSuite, LOOK_MS, TlsCredentials } from '../../src/tls/index.ts';
 import type { Method } from '../../src/wire/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
@@ -33,8 +33,8 @@ afterAll(() => removeDirectory(directory));
 
 const files = (): CertificateFiles => new CertificateFiles(join(directory, String(count++)));
 
-const load = (given: CredentialFiles, logger = SILENT_LOGGER): Credentials =>
-  new Credentials({ purpose: 'test', files: given, protocol: PROTOCOL, clock: new SteppedClock(), logger });
+const load = (given: CredentialFiles, logger = SILENT_LOGGER): TlsCredentials =>
+  new TlsCredentials({ purpose: 'test', files: given, protocol: PROTOCOL, clock: new SteppedClock(), logger });
 
 test('new connections get a new certificate, and old ones continue', async () => {
   const clock = new SteppedClock();
@@ -98,7 +98,7 @@ test('a new file is read again if the process had no file descriptor for it', as
   const clock = new SteppedClock();
   const made = files();
   const pair = await made.issue({ commonName: 'one' });
-  const credentials = new Credentials({
+  const credentials = new TlsCredentials({
     purpose: 'test',
     files: pair,
     protocol: PROTOCOL,

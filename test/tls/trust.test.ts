@@ -6,7 +6,7 @@ import forge from 'node-forge';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Authority, Issued } from '../../cluster/certificates/index.ts';
 import { RealClock } from '../../src/clock/index.ts';
-import { Credentials, type FlagFile, LOOK_MS } from '../../src/tls/index.ts';
+import { type FlagFile, LOOK_MS, TlsCredentials } from '../../src/tls/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { SteppedClock } from '../support/stepped-clock.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
@@ -67,7 +67,7 @@ describe('a trusted issuing CA without its root', () => {
   test('is enough for the connecting side, too', async () => {
     const server = await issuer.issue({ commonName: 'server', hosts: HOSTS });
     await using port = await serve({ requireCertificate: false, files: files().writePair(server) });
-    const credentials = new Credentials({
+    const credentials = new TlsCredentials({
       purpose: 'test',
       files: { trustedCas: files().write('ca', issuer.cert) },
       protocol: PROTOCOL,
@@ -141,7 +141,7 @@ describe('a revocation list', () => {
   test.each(['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'])('is not escaped where %s names the CA', async (name) => {
     vi.stubEnv(name, files().write('ca', root.cert).path);
     onTestFinished(() => void vi.unstubAllEnvs());
-    const credentials = new Credentials({
+    const credentials = new TlsCredentials({
       purpose: 'test',
       files: { revoked: files().write('crl', root.revoke([issuer.cert])) },
       protocol: PROTOCOL,
@@ -166,7 +166,7 @@ describe('a revocation list', () => {
     const logger = new MemoryLogger();
     const end = clock.wall() + 2 * DAY_MS;
     const { list } = await revoking(new Date(end));
-    const credentials = new Credentials({
+    const credentials = new TlsCredentials({
       purpose: 'test',
       files: { ...pair, revoked: files().write('client-crl-file', list) },
       protocol: PROTOCOL,

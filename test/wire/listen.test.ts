@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { RealClock } from '../../src/clock/index.ts';
-import { Credentials, type TlsPolicy } from '../../src/tls/index.ts';
+import { TlsCredentials, type TlsPolicy } from '../../src/tls/index.ts';
 import { type ClientPort, HttpAccess, HttpServer, PortMux } from '../../src/wire/index.ts';
 import { MemoryLogger } from '../support/memory-logger.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
@@ -33,7 +33,7 @@ async function policy(): Promise<TlsPolicy> {
   const files = await new CertificateFiles(join(directory, 'tls')).issue({ commonName: 'server', hosts: HOSTS });
   const clock = new RealClock();
   return {
-    credentials: new Credentials({ purpose: 'test', files, protocol: PROTOCOL, clock, logger: new MemoryLogger() }),
+    credentials: new TlsCredentials({ purpose: 'test', files, protocol: PROTOCOL, clock, logger: new MemoryLogger() }),
     clock,
     requireCertificate: false,
     allowed: { commonNames: [], hostnames: [] },

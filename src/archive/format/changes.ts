@@ -10,7 +10,7 @@ import { encodeKeyValue, type KeyValue } from '../../mvcc/index.ts';
 import { ArchiveFileError } from './envelope.ts';
 import { type ChangesFile, nameOf, type Point } from './file-name.ts';
 
-export interface Change {
+export interface ArchivedChange {
   readonly isDelete: boolean;
   /** An encoded mvccpb.KeyValue, as etcd stores it: that of a delete has only the key. */
   readonly keyValue: Bytes;
@@ -19,7 +19,7 @@ export interface Change {
 }
 
 export interface Revision extends Point {
-  readonly changes: readonly Change[];
+  readonly changes: readonly ArchivedChange[];
 }
 
 const REVISION_HEAD_BYTES = 20;
@@ -27,7 +27,7 @@ const CHANGE_HEAD_BYTES = 13;
 const TWO_32 = 2 ** 32;
 
 /** Version 0 marks a delete. The TTL is left at 0. */
-export function changeOf(kv: KeyValue): Change {
+export function changeOf(kv: KeyValue): ArchivedChange {
   const isDelete = kv.version === 0;
   const stored = isDelete ? { ...kv, createRevision: 0, modRevision: 0, value: EMPTY_BYTES, lease: 0n } : kv;
   return { isDelete, keyValue: encodeKeyValue(stored), ttl: 0 };
@@ -60,7 +60,7 @@ export function* readRevisions(file: ChangesFile, content: Buffer): Iterable<Rev
   for (let revision = file.first; revision <= file.last; revision++) {
     if (read64(content, take(8)) !== revision) throw corrupt(`revision ${revision} is not in it`);
     const time = read64(content, take(8));
-    const changes: Change[] = [];
+    const changes: ArchivedChange[] = [];
     for (let count = content.readUInt32BE(take(4)); count > 0; count--) {
       const isDelete = content[take(1)] === 1;
       const ttl = read64(content, take(8));

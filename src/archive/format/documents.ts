@@ -21,7 +21,7 @@ export interface HistoryEnd extends Point {
 }
 
 /** archiver.json, the only file that is ever replaced. The running archiver rewrites it at every interval. */
-export interface Heartbeat {
+export interface ArchiverHeartbeat {
   /** Random for each run. */
   readonly id: string;
   readonly host: string;
@@ -41,7 +41,7 @@ export interface HistoryStart {
 
 const checksumOf = (document: object): string => createHash('sha256').update(JSON.stringify(document)).digest('hex');
 
-export function encodeDocument(document: Manifest | Heartbeat | HistoryStart): Bytes {
+export function encodeDocument(document: Manifest | ArchiverHeartbeat | HistoryStart): Bytes {
   return Buffer.from(`${JSON.stringify({ ...document, sha256: checksumOf(document) })}\n`);
 }
 

@@ -2,7 +2,13 @@
 
 import { Catalog } from '../catalog.ts';
 import { type Revision, readRevisions } from '../format/changes.ts';
-import { decodeDocument, FORMAT, type Heartbeat, type HistoryStart, type Manifest } from '../format/documents.ts';
+import {
+  type ArchiverHeartbeat,
+  decodeDocument,
+  FORMAT,
+  type HistoryStart,
+  type Manifest,
+} from '../format/documents.ts';
 import type { Decrypt } from '../format/encryption.ts';
 import { ArchiveFileError, contentOf, type Envelope, openEnvelope } from '../format/envelope.ts';
 import {
@@ -20,7 +26,7 @@ export interface Archive {
   readonly target: Target;
   readonly decrypt: Decrypt | undefined;
   readonly manifest: Manifest;
-  readonly heartbeat: Heartbeat | undefined;
+  readonly heartbeat: ArchiverHeartbeat | undefined;
   readonly catalog: Catalog;
   /** The size of all files. */
   readonly bytes: number;
@@ -42,7 +48,7 @@ export async function openArchive(target: Target, decrypt?: Decrypt): Promise<Ar
       return undefined;
     });
   // The heartbeat is read first: the listing then has all that it reports.
-  const heartbeat = (await optional(HEARTBEAT_NAME)) as Heartbeat | undefined;
+  const heartbeat = (await optional(HEARTBEAT_NAME)) as ArchiverHeartbeat | undefined;
   const files: ArchiveFile[] = [];
   const unfinished: string[] = [];
   let bytes = 0;

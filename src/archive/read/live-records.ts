@@ -14,15 +14,15 @@ import { IndexedFields, isRevisionMark } from '../../mvcc/index.ts';
 import { BoltReader, decodeLeaseRow, decodeRevisionKey } from '../../snapshot/index.ts';
 import { PageTree } from '../../tree/index.ts';
 import { partsOf } from '../catalog.ts';
-import type { Change } from '../format/changes.ts';
+import type { ArchivedChange } from '../format/changes.ts';
 import { ScratchFile } from '../scratch-file.ts';
 import { type Archive, readAhead, readChanges, readContent } from './archive.ts';
 import type { Plan } from './point.ts';
 
 /** Reports that `done` of `total` units of a step are finished. */
-export type Progress = (step: string, done: number, total: number) => void;
+export type OnProgress = (step: string, done: number, total: number) => void;
 
-export interface StoredRecord extends Change {
+export interface StoredRecord extends ArchivedChange {
   readonly main: number;
   readonly sub: number;
 }
@@ -36,7 +36,7 @@ const TWO_32 = 2 ** 32;
 export async function withState<T>(
   archive: Archive,
   plan: Plan,
-  progress: Progress,
+  progress: OnProgress,
   use: (state: State) => Promise<T>,
 ): Promise<T> {
   const file = await ScratchFile.unnamed();
@@ -55,9 +55,9 @@ export class State {
   readonly plan: Plan;
   readonly #archive: Archive;
   readonly #base: BoltReader;
-  readonly #progress: Progress;
+  readonly #progress: OnProgress;
 
-  constructor(archive: Archive, plan: Plan, base: BoltReader, progress: Progress) {
+  constructor(archive: Archive, plan: Plan, base: BoltReader, progress: OnProgress) {
     this.plan = plan;
     this.#archive = archive;
     this.#base = base;

@@ -5,7 +5,7 @@ import { readRevisions } from '../format/changes.ts';
 import { ArchiveFileError, contentOf } from '../format/envelope.ts';
 import { type DataFile, nameOf } from '../format/file-name.ts';
 import { type Archive, openArchive, readAhead, readEnvelope } from './archive.ts';
-import type { Progress } from './live-records.ts';
+import type { OnProgress } from './live-records.ts';
 
 export interface Verified {
   /** The archive without its unreadable files, which are among its `problems`. */
@@ -15,7 +15,7 @@ export interface Verified {
   readonly isDecoded: boolean;
 }
 
-export async function verify(archive: Archive, progress: Progress): Promise<Verified> {
+export async function verify(archive: Archive, progress: OnProgress): Promise<Verified> {
   const isDecoded = !archive.manifest.encrypted || archive.decrypt !== undefined;
   const files = archive.catalog.contents.files.filter((file) => file.kind !== 'history');
   const check = async (file: DataFile): Promise<ArchiveFileError | undefined> => {

@@ -19,7 +19,7 @@ import type { Upstream, UpstreamConnection } from '../../replica/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 import { BoltReader, decodeRevisionKey } from '../../snapshot/index.ts';
 import { CallError } from '../../wire/index.ts';
-import type { Change } from '../format/changes.ts';
+import type { ArchivedChange } from '../format/changes.ts';
 import { fingerprintOf } from '../format/fingerprint.ts';
 import { ScratchFile } from '../scratch-file.ts';
 import type { Tip } from './follower.ts';
@@ -113,7 +113,7 @@ async function newestRevision(database: BoltReader, { clock, signal }: DownloadO
     if (keyOf(key).endsWith('CompactRev')) revision = Math.max(revision, decodeRevisionKey(value)?.main ?? 0);
   }
   const slices = new Slices(clock);
-  let changes: Omit<Change, 'ttl'>[] = [];
+  let changes: Omit<ArchivedChange, 'ttl'>[] = [];
   let rows = 0;
   for (const [key, keyValue] of database.rows('key')) {
     const { main = 0, tombstone = false } = decodeRevisionKey(key) ?? {};

@@ -7,7 +7,7 @@
 
 import { type Clock, STEP_BYTES } from '../../base/index.ts';
 import { CompactedUpstreamError, type Upstream, type UpstreamConnection, UpstreamWatch } from '../../replica/index.ts';
-import { type Change, changeOf, type Revision } from '../format/changes.ts';
+import { type ArchivedChange, changeOf, type Revision } from '../format/changes.ts';
 import type { Point } from '../format/file-name.ts';
 import { type Fingerprint, fingerprintOf, NO_CHANGES } from '../format/fingerprint.ts';
 import type { LeaseTtls } from './lease-ttls.ts';
@@ -104,7 +104,7 @@ async function nextBatch(watch: UpstreamWatch): Promise<Batch> {
   return batch;
 }
 
-async function isTip(options: FollowOptions, changes: readonly Change[]): Promise<boolean> {
+async function isTip(options: FollowOptions, changes: readonly ArchivedChange[]): Promise<boolean> {
   const [ours, theirs] = [options.tip.fingerprint, fingerprintOf(changes)];
   return ours.all === theirs.all || (ours.puts === theirs.puts && (await mayLackDeletes(options)));
 }

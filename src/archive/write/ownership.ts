@@ -10,7 +10,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Clock, Logger } from '../../base/index.ts';
-import { encodeDocument, type Heartbeat, type HistoryEnd } from '../format/documents.ts';
+import { type ArchiverHeartbeat, encodeDocument, type HistoryEnd } from '../format/documents.ts';
 import { ArchiveFileError } from '../format/envelope.ts';
 import { HEARTBEAT_NAME } from '../format/file-name.ts';
 import { readDocument } from '../read/archive.ts';
@@ -75,14 +75,14 @@ export class Ownership {
     await this.#write(end, stopped);
   }
 
-  #taken({ host }: Heartbeat): NotOwnerError {
+  #taken({ host }: ArchiverHeartbeat): NotOwnerError {
     return new NotOwnerError(`another archiver, on host ${host}, writes to ${this.#options.target.location}`);
   }
 
   /** A corrupt heartbeat names no owner, and the next one replaces it. */
-  async #read(): Promise<Heartbeat | 'corrupt' | undefined> {
+  async #read(): Promise<ArchiverHeartbeat | 'corrupt' | undefined> {
     try {
-      return (await readDocument(this.#options.target, HEARTBEAT_NAME)) as Heartbeat | undefined;
+      return (await readDocument(this.#options.target, HEARTBEAT_NAME)) as ArchiverHeartbeat | undefined;
     } catch (error) {
       if (!(error instanceof ArchiveFileError)) throw error;
       this.#options.logger.warn('the heartbeat file is corrupt; replacing it', { error });

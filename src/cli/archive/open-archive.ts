@@ -3,9 +3,9 @@
 import {
   type Archive,
   decryptWith,
+  type OnProgress,
   openArchive,
   openTarget,
-  type Progress,
   parseTime,
   type Wanted,
 } from '../../archive/index.ts';
@@ -42,7 +42,7 @@ export function wantedPoint(
 const CLEAR_LINE = '\r\u001b[K';
 
 /** Runs `work` with a progress line on standard error, if that is a terminal. The line is erased at the end. */
-export async function withProgress<T>(io: ProgramIo, work: (progress: Progress) => Promise<T>): Promise<T> {
+export async function withProgress<T>(io: ProgramIo, work: (progress: OnProgress) => Promise<T>): Promise<T> {
   let shown = '';
   try {
     return await work((step, done, total) => {

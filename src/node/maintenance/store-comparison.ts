@@ -14,8 +14,8 @@ import {
   encodeAlarm,
   encodePeerRequest,
   encodePeerResponse,
+  type ReportedHash,
   raftId,
-  type StoreHash,
 } from '../../codec/index.ts';
 import type { PeerTransport } from '../../peer/index.ts';
 import { pause } from '../../scheduler/index.ts';
@@ -103,7 +103,7 @@ export class StoreComparison {
   }
 
   /** Undefined if the member does not respond, is too far behind, or runs a version that does not know the request. */
-  async #hashOf(id: bigint, revision: number): Promise<StoreHash | undefined> {
+  async #hashOf(id: bigint, revision: number): Promise<ReportedHash | undefined> {
     const { clock, node, transport } = this.#options;
     for (let polls = 0; polls < POLLS_MAX && node.isLeader; polls++) {
       // The transport logs lost connections.
@@ -134,7 +134,7 @@ const REJECTION = encodePeerResponse({ kind: 'rejected' });
  * The members whose hash is not that of the majority. Only hashes after the same compaction as `own` are compared.
  * Exported for tests.
  */
-export function differing(own: bigint, hashes: ReadonlyMap<bigint, StoreHash | undefined>): readonly bigint[] {
+export function differing(own: bigint, hashes: ReadonlyMap<bigint, ReportedHash | undefined>): readonly bigint[] {
   const compacted = hashes.get(own)?.compactRevision;
   const compared = Array.from(hashes).flatMap(([id, hash]) =>
     hash !== undefined && hash.compactRevision === compacted ? [{ id, hash: hash.hash }] : [],
@@ -154,7 +154,7 @@ class OwnHash {
   readonly #node: Pick<Node, 'hashKv'>;
   readonly #logger: Logger;
   #revision = 0;
-  #hash: StoreHash | 'hashing' | undefined;
+  #hash: ReportedHash | 'hashing' | undefined;
 
   constructor(node: Pick<Node, 'hashKv'>, logger: Logger) {
     this.#node = node;
@@ -162,7 +162,7 @@ class OwnHash {
   }
 
   /** Undefined if the store cannot be hashed there, because it is compacted. Each result is given once. */
-  at(revision: number): StoreHash | 'hashing' | undefined {
+  at(revision: number): ReportedHash | 'hashing' | undefined {
     if (this.#hash === 'hashing') return 'hashing';
     if (this.#revision === revision) {
       this.#revision = 0;

@@ -9,7 +9,7 @@ import type { Clock, Timer } from '../../base/index.ts';
 /** A member that is elected within so many election timeouts after it has handed over stays the leader. */
 const REST_ELECTIONS = 30;
 
-export interface FullLeaderOptions {
+export interface DiskFullTransferOptions {
   readonly clock: Clock;
   readonly electionMs: number;
   /** Whether this member leads, and one of its disks is full. */
@@ -18,11 +18,11 @@ export interface FullLeaderOptions {
 }
 
 export class DiskFullTransfer {
-  readonly #options: FullLeaderOptions;
+  readonly #options: DiskFullTransferOptions;
   #restsUntil = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
 
-  constructor(options: FullLeaderOptions) {
+  constructor(options: DiskFullTransferOptions) {
     this.#options = options;
   }
 

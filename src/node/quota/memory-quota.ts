@@ -17,7 +17,7 @@ import type { MemoryStatus, Proposal } from '../member.ts';
 import { costOf, mayAddData } from '../propose/proposal-cost.ts';
 import { NoSpaceAlarm, type NoSpaceAlarmOptions } from './no-space-alarm.ts';
 
-export interface MemoryLimits {
+export interface NodeMemoryLimits {
   /** For all of the data. 0: no limit. */
   readonly bytesMax: number;
   /** For the part of it that is in V8's heap: what keys have beyond 256 bytes. */
@@ -27,7 +27,7 @@ export interface MemoryLimits {
 }
 
 export interface MemoryQuotaOptions extends NoSpaceAlarmOptions {
-  readonly limits: MemoryLimits;
+  readonly limits: NodeMemoryLimits;
   readonly used: () => MemoryUse;
 }
 

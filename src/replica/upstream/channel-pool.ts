@@ -8,9 +8,10 @@
  */
 
 import { type Clock, Status, type Timer } from '../../base/index.ts';
+import type { EncodedMessage } from '../../codec/index.ts';
 import type { Balancer } from '../../failover/index.ts';
 import { pause } from '../../scheduler/index.ts';
-import { type CallListener, type CallMetadata, type Message, REFUSED_STREAM } from '../../wire/index.ts';
+import { type CallListener, type CallMetadata, REFUSED_STREAM } from '../../wire/index.ts';
 import type { UpstreamChannel } from './channel.ts';
 import type { ConnectionCall, UpstreamConnection } from './connection.ts';
 
@@ -89,7 +90,7 @@ class QueuedCall implements ConnectionCall {
   readonly #listener: CallListener;
   readonly #open: (channel: UpstreamChannel) => ConnectionCall;
   readonly #timer: Timer;
-  readonly #messages: Message[] = [];
+  readonly #messages: EncodedMessage[] = [];
   #isEnded = false;
   #isPaused = false;
   #call: ConnectionCall | undefined;
@@ -121,7 +122,7 @@ class QueuedCall implements ConnectionCall {
     this.#listener.ended({ code: Status.unavailable, message: `${REFUSED_STREAM}: ${problem}` });
   }
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     if (this.#call !== undefined) return this.#call.write(message);
     if (this.#queue.has(this)) this.#messages.push(message);
     return false;

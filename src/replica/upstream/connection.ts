@@ -64,7 +64,7 @@ export function callOn(
   return connection.call(path, listener, metadata);
 }
 
-export interface UnaryOptions {
+export interface UpstreamCallOptions {
   readonly metadata: CallMetadata;
   readonly clock: Clock;
   readonly timeoutMs: number;
@@ -75,7 +75,7 @@ export function callUnary(
   connection: UpstreamConnection,
   path: string,
   request: Bytes,
-  options: UnaryOptions,
+  options: UpstreamCallOptions,
 ): Promise<Bytes> {
   const { metadata, clock, timeoutMs } = options;
   return new Promise((resolve, reject) => {

@@ -8,6 +8,7 @@
  */
 
 import { type Bytes, Status } from '../../base/index.ts';
+import type { EncodedMessage } from '../../codec/index.ts';
 import { mayRetry } from '../../failover/index.ts';
 import {
   type Call,
@@ -15,7 +16,6 @@ import {
   CallError,
   type CallListener,
   type CallStatus,
-  type Message,
   type Method,
   methodOf,
 } from '../../wire/index.ts';
@@ -61,7 +61,7 @@ export function forwarded(options: ForwardOptions, name: string, kind: Method['k
 }
 
 interface UpstreamResponse {
-  readonly message: Message;
+  readonly message: EncodedMessage;
   /** Its first bytes, which have the header. */
   readonly head: Bytes;
   /** Stops what is still arriving. */
@@ -73,7 +73,7 @@ async function forwardUnary(
   name: string,
   request: Bytes,
   call: CallContext,
-): Promise<Message> {
+): Promise<EncodedMessage> {
   const { message, head, cancel } = await withRetries(options, name, request, call);
   try {
     if (WRITES.has(name)) await options.reached(decodeHeader(head).revision);

@@ -12,8 +12,9 @@
  */
 
 import { type Bytes, ERRORS, type KeyRange, present } from '../../base/index.ts';
+import type { EncodedMessage } from '../../codec/index.ts';
 import { ALL_WATCHERS } from '../../watch/index.ts';
-import type { CallContext, CallStatus, DuplexHandler, Message } from '../../wire/index.ts';
+import type { CallContext, CallStatus, DuplexHandler } from '../../wire/index.ts';
 import type { CopiedKeys } from '../copy/copied-keys.ts';
 import type { CopiedState } from '../copy/copied-state.ts';
 import type { ParsedWatchResponse } from '../upstream/messages.ts';
@@ -48,7 +49,7 @@ export interface ClientStream {
   /** Sends a create request to the local service. Returns its number, which its response will have. */
   createLocally(request: Bytes): number;
   cancelLocally(request: Bytes): void;
-  sendToClient(message: Message): boolean;
+  sendToClient(message: EncodedMessage): boolean;
   pauseChanged(): void;
   end(status?: CallStatus): void;
   fail(error: unknown): void;
@@ -116,7 +117,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<ForwardedWatcher> 
   }
 
   /** Handles a local response that is too large to be held in memory. It is never a fragment. */
-  localEvents(message: Message): boolean {
+  localEvents(message: EncodedMessage): boolean {
     this.#isLocalFragmentOpen = false;
     this.#send(message);
     this.flush();
@@ -164,7 +165,7 @@ export class ForwardedWatchers implements UpstreamStreamOwner<ForwardedWatcher> 
     this.#split.fail(error);
   }
 
-  #send(message: Message): void {
+  #send(message: EncodedMessage): void {
     this.#progress = undefined;
     this.#split.sendToClient(message);
   }

@@ -9,8 +9,14 @@
  */
 
 import { type Bytes, rangeOf } from '../../base/index.ts';
-import { decodeWatchRequest, isStreamed, joined, type WatchCreateRequest } from '../../codec/index.ts';
-import type { CallContext, CallStatus, DuplexStream, Message } from '../../wire/index.ts';
+import {
+  decodeWatchRequest,
+  type EncodedMessage,
+  isStreamed,
+  joined,
+  type WatchCreateRequest,
+} from '../../codec/index.ts';
+import type { CallContext, CallStatus, DuplexStream } from '../../wire/index.ts';
 import { decodeWatchResponse } from '../upstream/messages.ts';
 import { type ClientStream, ForwardedWatchers, RESUME, type SplitWatchOptions } from './forwarded-watchers.ts';
 import { NestedCall, RequestSource } from './nested-call.ts';
@@ -60,7 +66,7 @@ export class SplitWatch extends RequestSource implements DuplexStream, ClientStr
     this.send(request);
   }
 
-  sendToClient(message: Message): boolean {
+  sendToClient(message: EncodedMessage): boolean {
     this.isWritable = this.#stream.write(message);
     return this.isWritable;
   }
@@ -72,7 +78,7 @@ export class SplitWatch extends RequestSource implements DuplexStream, ClientStr
 
   // ---- DuplexStream, for the local service ----
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     const forwarded = this.#forwarded;
     if (isStreamed(message)) return forwarded?.localEvents(message) ?? this.sendToClient(message);
     if (forwarded === undefined && beginsWithEvents(message)) return this.sendToClient(message);

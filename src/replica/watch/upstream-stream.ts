@@ -4,9 +4,9 @@
  */
 
 import { type Bytes, Fifo } from '../../base/index.ts';
-import { joined } from '../../codec/index.ts';
+import { type EncodedMessage, joined } from '../../codec/index.ts';
 import { ALL_WATCHERS } from '../../watch/index.ts';
-import type { CallContext, CallStatus, DuplexHandler, DuplexStream, Message } from '../../wire/index.ts';
+import type { CallContext, CallStatus, DuplexHandler, DuplexStream } from '../../wire/index.ts';
 import { MalformedResponseError } from '../upstream/connection.ts';
 import { decodeWatchResponse, type ParsedWatchResponse } from '../upstream/messages.ts';
 import { NestedCall, RequestSource } from './nested-call.ts';
@@ -106,7 +106,7 @@ export class UpstreamStream<W extends object> extends RequestSource implements D
 
   // ---- DuplexStream, for the handler that forwards the call ----
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     const bytes = joined(message);
     const response = decodeWatchResponse(bytes);
     this.#fragments.push(bytes);

@@ -16,8 +16,8 @@ import {
   Recent,
   Status,
 } from '../../base/index.ts';
-import { lengthOf } from '../../codec/index.ts';
-import type { Call, CallContext, CallStatus, Interceptor, Message } from '../../wire/index.ts';
+import { type EncodedMessage, lengthOf } from '../../codec/index.ts';
+import type { Call, CallContext, CallStatus, Interceptor } from '../../wire/index.ts';
 import { Account, type ClientName, type ClientReport, idOf, METHOD_NAMES } from './account.ts';
 import { costOf, type ExpensiveRequest, ExpensiveRequests } from './expensive-requests.ts';
 import { hashOfField, numberField } from './peek.ts';
@@ -228,7 +228,7 @@ export class Accounting {
     for (const account of rest) this.#accounts.set(account.id, account);
   }
 
-  #leaseRenewed(account: Account, response: Message, now: number): void {
+  #leaseRenewed(account: Account, response: EncodedMessage, now: number): void {
     const id = hashOfField(response, LEASE_ID);
     const endsAt = now + 1000 * numberField(response, LEASE_TTL);
     const known = this.#leases.get(id);

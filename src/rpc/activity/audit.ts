@@ -12,10 +12,10 @@ import {
   rangeOf,
   Status,
 } from '../../base/index.ts';
-import { decodeWatchRequest, ProtocolError, uint64Of } from '../../codec/index.ts';
+import { decodeWatchRequest, type EncodedMessage, ProtocolError, uint64Of } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import type { EndedLease } from '../../node/index.ts';
-import { type Call, type CallContext, type CallStatus, type Interceptor, type Message, OK } from '../../wire/index.ts';
+import { type Call, type CallContext, type CallStatus, type Interceptor, OK } from '../../wire/index.ts';
 import type { JsonHandler } from '../http/console/json-call.ts';
 import { callerFields, isDenial, resultFields, subjectFields } from './audit-line.ts';
 import { decoded, numberField, revisionOf } from './peek.ts';
@@ -71,7 +71,12 @@ export class Audit {
     const mayBeWanted = includesReads || mayChange(name);
     // The user is looked up at both ends: a call may end its own token, and a JWT is verified on the way.
     const begin = ({ context }: Call): string => userOf(context);
-    const finished = ({ context, request }: Call, user: string, status: CallStatus, response?: Message): void => {
+    const finished = (
+      { context, request }: Call,
+      user: string,
+      status: CallStatus,
+      response?: EncodedMessage,
+    ): void => {
       if (!mayBeWanted && !isDenial(status)) return;
       const revision = response === undefined ? 0 : revisionOf(response);
       const succeeded = name === 'Txn' && response && revision > 0 ? numberField(response, SUCCEEDED) === 1 : undefined;
@@ -156,7 +161,7 @@ export class Audit {
 const ignore = (): void => undefined;
 
 /** The server chooses the id of a new lease or member, so it is in the response. */
-function withAssignedId(name: string, subject: Subject, response: Message | undefined): Subject {
+function withAssignedId(name: string, subject: Subject, response: EncodedMessage | undefined): Subject {
   if (response === undefined || (name !== 'LeaseGrant' && name !== 'MemberAdd')) return subject;
   const assigned =
     name === 'LeaseGrant'

@@ -5,25 +5,24 @@
  */
 
 import type { Bytes } from '../../base/index.ts';
-import { byteAt, joined } from '../../codec/index.ts';
-import type { Message } from '../../wire/index.ts';
+import { byteAt, type EncodedMessage, joined } from '../../codec/index.ts';
 
 const HEADER_TAG = 0x0a;
 const REVISION = 3;
 const VARINT_BYTES_MAX = 10;
 
 /** The revision in the header; 0 if there is none, or if the message is produced while it is sent. */
-export function revisionOf(message: Message): number {
+export function revisionOf(message: EncodedMessage): number {
   return byteAt(message, 0) === HEADER_TAG ? numberAt(message, find(message, 2, REVISION)) : 0;
 }
 
 /** A varint field that follows the header and other varint fields; 0 if it is not there. */
-export function numberField(message: Message, field: number): number {
+export function numberField(message: EncodedMessage, field: number): number {
   return numberAt(message, find(message, bodyOf(message), field));
 }
 
 /** A 30-bit hash of such a field. It stands for a 64-bit id without the cost of a bigint. */
-export function hashOfField(message: Message, field: number): number {
+export function hashOfField(message: EncodedMessage, field: number): number {
   const from = find(message, bodyOf(message), field);
   if (from < 0) return 0;
   let hash = 0;
@@ -34,7 +33,7 @@ export function hashOfField(message: Message, field: number): number {
 }
 
 /** A whole, small response. Undefined if it is malformed: a replica passes on whatever its upstream sends. */
-export function decoded<T>(type: { decode(bytes: Bytes): T }, message: Message): T | undefined {
+export function decoded<T>(type: { decode(bytes: Bytes): T }, message: EncodedMessage): T | undefined {
   try {
     return type.decode(joined(message));
   } catch {
@@ -44,12 +43,12 @@ export function decoded<T>(type: { decode(bytes: Bytes): T }, message: Message):
 }
 
 /** A header is shorter than 128 bytes, so its length is one byte. */
-function bodyOf(message: Message): number {
+function bodyOf(message: EncodedMessage): number {
   return byteAt(message, 0) === HEADER_TAG ? 2 + byteAt(message, 1) : 0;
 }
 
 /** The offset of a field's value in a run of varint fields, or -1. */
-function find(message: Message, from: number, field: number): number {
+function find(message: EncodedMessage, from: number, field: number): number {
   for (let at = from; ; at = endOfVarint(message, at + 1)) {
     const tag = byteAt(message, at);
     if (tag === field * 8) return at + 1;
@@ -57,13 +56,13 @@ function find(message: Message, from: number, field: number): number {
   }
 }
 
-function endOfVarint(message: Message, from: number): number {
+function endOfVarint(message: EncodedMessage, from: number): number {
   let at = from;
   while (byteAt(message, at) >= 0x80 && at - from < VARINT_BYTES_MAX) at++;
   return at + 1;
 }
 
-function numberAt(message: Message, from: number): number {
+function numberAt(message: EncodedMessage, from: number): number {
   if (from < 0) return 0;
   let value = 0;
   for (let at = from, scale = 1; at - from < VARINT_BYTES_MAX; at++, scale *= 0x80) {

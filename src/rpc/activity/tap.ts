@@ -1,6 +1,7 @@
 /** Reports how calls go, without changing them. The audit log and the accounting are built on it. */
 
 import { type Bytes, Status } from '../../base/index.ts';
+import type { EncodedMessage } from '../../codec/index.ts';
 import {
   type Call,
   type CallHandler,
@@ -9,14 +10,13 @@ import {
   callStatusOf,
   type DuplexStream,
   INTERNAL,
-  type Message,
   OK,
 } from '../../wire/index.ts';
 
 /** Its methods must not throw. */
 export interface StreamTap {
   received(message: Bytes): void;
-  sent(message: Message): void;
+  sent(message: EncodedMessage): void;
   /** Called once, and last. */
   ended(status: CallStatus): void;
 }
@@ -32,7 +32,7 @@ export const statusOfError = (error: unknown): CallStatus => callStatusOf(error)
 export function tapUnary<T>(
   next: CallHandler,
   begin: (call: Call) => T,
-  finished: (call: Call, begun: T, status: CallStatus, response?: Message) => void,
+  finished: (call: Call, begun: T, status: CallStatus, response?: EncodedMessage) => void,
 ): CallHandler {
   return (call) => {
     const begun = begin(call);
@@ -88,7 +88,7 @@ class TappedStream implements DuplexStream {
     this.#tap = undefined;
   }
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     this.#tap?.sent(message);
     return this.#stream.write(message);
   }

@@ -4,10 +4,10 @@
  */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, equalBytes, keyOf, RequestError } from '../../base/index.ts';
-import { decodeMessage, encodeMessage, int64Of } from '../../codec/index.ts';
+import { decodeMessage, type EncodedMessage, encodeMessage, int64Of } from '../../codec/index.ts';
 import { v3electionpb as pb } from '../../gen/etcd.js';
 import type { Member } from '../../node/index.ts';
-import { type CallContext, callStatusOf, type Message, type SendStream, Writable } from '../../wire/index.ts';
+import { type CallContext, callStatusOf, type SendStream, Writable } from '../../wire/index.ts';
 import { headerFields } from '../header.ts';
 import { type ServiceMethods, unaryMethods } from '../method-table.ts';
 import { type RecipeOptions, type Slot, WaitQueue } from './wait-queue.ts';
@@ -38,7 +38,7 @@ class ElectionService {
   }
 
   /** Responds when the candidate leads. A candidate that is in the queue already changes its value at once. */
-  async campaign(request: Bytes, call: CallContext): Promise<Message> {
+  async campaign(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const { name, lease, value } = decodeMessage(pb.CampaignRequest, request);
     const queue = this.#queue(name, call);
     const wanted = value ?? EMPTY_BYTES;
@@ -59,14 +59,14 @@ class ElectionService {
   }
 
   /** Changes the leader's value, if it still leads. */
-  async proclaim(request: Bytes, call: CallContext): Promise<Message> {
+  async proclaim(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const { leader, value } = decodeMessage(pb.ProclaimRequest, request);
     const revision = await this.#queue(leader?.name, call).put(slotOf(leader), value ?? EMPTY_BYTES);
     if (revision === undefined) throw new RequestError('electionNotLeader');
     return encodeMessage(pb.ProclaimResponse, { header: headerFields(this.#member, revision) });
   }
 
-  async leader(request: Bytes, call: CallContext): Promise<Message> {
+  async leader(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const { name } = decodeMessage(pb.LeaderRequest, request);
     const { kv, revision } = await this.#queue(name, call).head();
     if (kv === undefined) throw new RequestError('electionNoLeader');
@@ -89,7 +89,7 @@ class ElectionService {
   }
 
   /** Gives up leadership. Succeeds as well if the caller did not lead. */
-  async resign(request: Bytes, call: CallContext): Promise<Message> {
+  async resign(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const { leader } = decodeMessage(pb.ResignRequest, request);
     const revision = await this.#queue(leader?.name, call).leave(slotOf(leader));
     return encodeMessage(pb.ResignResponse, { header: headerFields(this.#member, revision) });

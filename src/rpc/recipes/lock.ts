@@ -4,10 +4,10 @@
  */
 
 import { type Bytes, bytesOf, EMPTY_BYTES, keyOf } from '../../base/index.ts';
-import { decodeMessage, encodeMessage, int64Of } from '../../codec/index.ts';
+import { decodeMessage, type EncodedMessage, encodeMessage, int64Of } from '../../codec/index.ts';
 import { v3lockpb as pb } from '../../gen/etcd.js';
 import type { Member } from '../../node/index.ts';
-import type { CallContext, Message } from '../../wire/index.ts';
+import type { CallContext } from '../../wire/index.ts';
 import { headerFields } from '../header.ts';
 import { type ServiceMethods, unaryMethods } from '../method-table.ts';
 import { LocalServices } from './local-services.ts';
@@ -20,7 +20,12 @@ export function lockMethods(member: Member, options: RecipeOptions): ServiceMeth
   });
 }
 
-async function lock(member: Member, options: RecipeOptions, request: Bytes, call: CallContext): Promise<Message> {
+async function lock(
+  member: Member,
+  options: RecipeOptions,
+  request: Bytes,
+  call: CallContext,
+): Promise<EncodedMessage> {
   const { name, lease } = decodeMessage(pb.LockRequest, request);
   const queue = new WaitQueue(keyOf(name ?? EMPTY_BYTES), options, call);
   const slot = await queue.enter(int64Of(lease), EMPTY_BYTES);
@@ -36,7 +41,12 @@ async function lock(member: Member, options: RecipeOptions, request: Bytes, call
   }
 }
 
-async function unlock(member: Member, options: RecipeOptions, request: Bytes, call: CallContext): Promise<Message> {
+async function unlock(
+  member: Member,
+  options: RecipeOptions,
+  request: Bytes,
+  call: CallContext,
+): Promise<EncodedMessage> {
   const { key } = decodeMessage(pb.UnlockRequest, request);
   const revision = await new LocalServices(options.methods, call).delete(keyOf(key ?? EMPTY_BYTES));
   return encodeMessage(pb.UnlockResponse, { header: headerFields(member, revision) });

@@ -13,7 +13,7 @@ import { type Bytes, type Clock, Status, type Steps } from '../../base/index.ts'
 import { type EncodedMessage, ListWriter, lengthOf, streamedMessage } from '../../codec/index.ts';
 import type { Reads, ResponseBudget } from '../../node/index.ts';
 import { Slices } from '../../scheduler/index.ts';
-import { type CallContext, CallError, type Message } from '../../wire/index.ts';
+import { type CallContext, CallError } from '../../wire/index.ts';
 import { Reservation } from './reservation.ts';
 
 /** Up to this size a response does not draw on the budget. The limit of the port bounds those (wire/held-bytes.ts). */
@@ -53,7 +53,7 @@ export function respond(
   resources: ResponseResources,
   call: CallContext,
   plan: ResponsePlan,
-): Message | Promise<Message> {
+): EncodedMessage | Promise<EncodedMessage> {
   const out = new ListWriter();
   const steps = plan.write(out);
   const first = (plan.scratchBytes ?? 0) > SMALL_BYTES_MAX ? undefined : steps.next();
@@ -90,7 +90,7 @@ class LargeResponse {
     this.#reservation.onClose(this.#release);
   }
 
-  async build(first: Pass): Promise<Message> {
+  async build(first: Pass): Promise<EncodedMessage> {
     try {
       if (first.first === undefined) await this.#waitFor(this.#scratchBytes);
       for (let pass = first; ; pass = this.#newPass()) {
@@ -150,7 +150,7 @@ class LargeResponse {
     throw new CallError({ code: Status.resourceExhausted, message });
   }
 
-  #fromMemory(out: ListWriter, frames: readonly Bytes[], bytes: number): Message {
+  #fromMemory(out: ListWriter, frames: readonly Bytes[], bytes: number): EncodedMessage {
     out.end();
     this.#release();
     if (out.bytes <= SMALL_BYTES_MAX) {

@@ -11,12 +11,12 @@
 import { type Bytes, STEP_BYTES, Status } from '../../base/index.ts';
 import { type EncodedMessage, fragmentsOf, lengthOf, streamedMessage } from '../../codec/index.ts';
 import type { Scheduler } from '../../scheduler/index.ts';
-import { type EventList, type Watcher, type WatchResponse } from '../../watch/index.ts';
-import { CallError, type Message } from '../../wire/index.ts';
+import type { EventList, Watcher, WatchResponse } from '../../watch/index.ts';
+import { CallError } from '../../wire/index.ts';
 import { type EncodedChunk, FRAGMENT_FIELD, idField, type ResponseEncoder } from './response-encoder.ts';
 
 /** Undefined stands for a step of work that has not completed a message. */
-export type Messages = Generator<Message | undefined, void, undefined>;
+export type Messages = Generator<EncodedMessage | undefined, void, undefined>;
 
 /** The measured part of a list. All streams that wait for it advance the same one. */
 interface Measure {
@@ -108,7 +108,12 @@ export class Delivery {
   }
 
   /** The wire pulls these under flow control. They share the time slice of the send loops. */
-  async *#parts(head: Message, response: WatchResponse, from: number, prevKv: boolean): AsyncGenerator<EncodedMessage> {
+  async *#parts(
+    head: EncodedMessage,
+    response: WatchResponse,
+    from: number,
+    prevKv: boolean,
+  ): AsyncGenerator<EncodedMessage> {
     yield head;
     for (let position: number | undefined = from; position !== undefined; ) {
       const at: number = position;

@@ -20,7 +20,6 @@ import {
   writeHeader,
 } from '../../codec/index.ts';
 import { CHANNEL_RESPONSES_MAX, type EventList, type SharedEvent, type WatchResponse } from '../../watch/index.ts';
-import type { Message } from '../../wire/index.ts';
 
 /** This member's current header fields. */
 export type HeaderSource = Readonly<Omit<ResponseHeader, 'revision'>>;
@@ -110,7 +109,7 @@ export class ResponseEncoder {
     this.#from = from;
   }
 
-  control(revision: number, control: Control): Message {
+  control(revision: number, control: Control): EncodedMessage {
     const { watchId, created = false, canceled = false, compactRevision = 0, reason = '' } = control;
     const writer = new ProtoWriter();
     if (reason !== '') writer.bytesField(CANCEL_REASON, Buffer.from(reason));
@@ -123,7 +122,7 @@ export class ResponseEncoder {
   }
 
   /** The whole response as one message to one of its watchers. Its events must be in memory. */
-  message(response: WatchResponse, watchId: number): Message {
+  message(response: WatchResponse, watchId: number): EncodedMessage {
     const { kind, revision, compactRevision, list } = response;
     if (kind === 'compacted') return this.control(revision, { watchId, canceled: true, compactRevision });
     if (kind === 'progress') return [this.header(revision), idField(watchId)];

@@ -21,6 +21,7 @@
 import { type Bytes, ERRORS, type ErrorCode, rangeOf, STEP_BYTES, STEP_ITEMS, Status } from '../../base/index.ts';
 import {
   decodeWatchRequest,
+  type EncodedMessage,
   lengthOf,
   ProtocolError,
   type WatchCancelRequest,
@@ -34,7 +35,7 @@ import {
   type WatchResponse,
   type WatchStream,
 } from '../../watch/index.ts';
-import type { CallContext, CallStatus, DuplexStream, Message } from '../../wire/index.ts';
+import type { CallContext, CallStatus, DuplexStream } from '../../wire/index.ts';
 import { isChunked, type Messages } from './delivery.ts';
 import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
@@ -94,7 +95,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   /** Created with the first watcher with progress_notify. */
   #progress: ProgressTicker | undefined;
   /** Undefined while empty. */
-  #ctrlStream: Message[] | undefined;
+  #ctrlStream: EncodedMessage[] | undefined;
   /** The response that is being sent, if it takes several messages or steps. */
   #delivery: Messages | undefined;
   /** The watchers that have lost their permission since that response was taken. */
@@ -339,7 +340,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   /**
    * Sends `message` and continues when `held` resolves. Until then the channel fills up, as if the client did not read.
    */
-  #sendAfter(held: PromiseLike<unknown>, message: Message): void {
+  #sendAfter(held: PromiseLike<unknown>, message: EncodedMessage): void {
     held.then(() =>
       this.#guarded(() => {
         if (this.#isEnded) return;
@@ -350,7 +351,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     );
   }
 
-  #nextMessage(sent: SentCounts): Message | undefined {
+  #nextMessage(sent: SentCounts): EncodedMessage | undefined {
     const step = this.#delivery?.next();
     if (step?.done === false) return step.value;
     this.#delivery = undefined;
@@ -360,7 +361,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
     return response === undefined ? undefined : this.#deliver(response, sent);
   }
 
-  #nextControl(responses: Message[], sent: SentCounts): Message | undefined {
+  #nextControl(responses: EncodedMessage[], sent: SentCounts): EncodedMessage | undefined {
     const control = responses.shift();
     if (responses.length === 0) {
       this.#ctrlStream = undefined;
@@ -371,7 +372,7 @@ export class ServerWatchStream implements Sending, WatchReader, ReviewedStream {
   }
 
   /** The first message of a response, if it could be encoded at once. There may be more. */
-  #deliver(response: WatchResponse, sent: SentCounts): Message | undefined {
+  #deliver(response: WatchResponse, sent: SentCounts): EncodedMessage | undefined {
     const { kind, watchers, list } = response;
     if (kind === 'progress') sent.progress++;
     else sent.responses += watchers.length;

@@ -9,11 +9,11 @@ import { channelOpener, LogThrottle, type OpenChannel } from '../../peer/index.t
 import {
   addressProblem,
   type CredentialFiles,
-  Credentials,
   type FileEnd,
   type OnRejected,
   readCredential,
   selfSigned,
+  TlsCredentials,
   type TlsPolicy,
 } from '../../tls/index.ts';
 
@@ -120,7 +120,7 @@ function credentials(
   { config, clock, logger }: MemberTlsOptions,
   purpose: string,
   files: CredentialFiles,
-): Credentials {
+): TlsCredentials {
   const { needsCurrentLists, protocol } = config.tls;
-  return new Credentials({ purpose, files, protocol, needsCurrentLists, clock, logger });
+  return new TlsCredentials({ purpose, files, protocol, needsCurrentLists, clock, logger });
 }

@@ -8,10 +8,10 @@
 import type { Duplex } from 'node:stream';
 import * as grpc from '@grpc/grpc-js';
 import { type Bytes, Status, TIMER_MS_MAX } from '../../base/index.ts';
-import { collected, isStreamed, lengthOf } from '../../codec/index.ts';
+import { collected, type EncodedMessage, isStreamed, lengthOf } from '../../codec/index.ts';
 import { callStatusOf, INTERNAL, STOPPED } from '../call-status.ts';
 import { Connections } from '../connections.ts';
-import type { CallStatus, DuplexHandler, Message, Method, ServerStreamHandler, UnaryHandler } from '../port.ts';
+import type { CallStatus, DuplexHandler, Method, ServerStreamHandler, UnaryHandler } from '../port.ts';
 import type { GrpcServer, GrpcServerOptions, MethodObserver } from '../server.ts';
 import { GrpcJsCall } from './call.ts';
 import { GrpcJsDuplexStream, GrpcJsSendStream } from './stream.ts';
@@ -77,12 +77,12 @@ export class GrpcJsServer implements GrpcServer {
     }
   }
 
-  #unary(name: string, handler: UnaryHandler, observer: MethodObserver): grpc.handleUnaryCall<Bytes, Message> {
+  #unary(name: string, handler: UnaryHandler, observer: MethodObserver): grpc.handleUnaryCall<Bytes, EncodedMessage> {
     return (surface, respond) => {
       const call = new GrpcJsCall(name, surface, observer, this.#options.onError, this.#calls);
       observer.received(surface.request.length);
       call.sendStopped = () => respond(statusObject(STOPPED));
-      const succeed = (response: Message): void => {
+      const succeed = (response: EncodedMessage): void => {
         if (!call.isOpen) return;
         // grpc-js takes only whole messages.
         if (isStreamed(response)) return void collected(response).then(succeed).catch(fail);
@@ -107,7 +107,7 @@ export class GrpcJsServer implements GrpcServer {
     name: string,
     handler: ServerStreamHandler,
     observer: MethodObserver,
-  ): grpc.handleServerStreamingCall<Bytes, Message> {
+  ): grpc.handleServerStreamingCall<Bytes, EncodedMessage> {
     return (surface) => {
       const call = new GrpcJsCall(name, surface, observer, this.#options.onError, this.#calls);
       observer.received(surface.request.length);
@@ -126,7 +126,7 @@ export class GrpcJsServer implements GrpcServer {
     name: string,
     handler: DuplexHandler,
     observer: MethodObserver,
-  ): grpc.handleBidiStreamingCall<Bytes, Message> {
+  ): grpc.handleBidiStreamingCall<Bytes, EncodedMessage> {
     return (surface) => {
       const call = new GrpcJsCall(name, surface, observer, this.#options.onError, this.#calls);
       const fail = (error: unknown): void => stream.reject(this.#statusOf(name, error));
@@ -180,7 +180,7 @@ class Chunks {
 }
 
 /** The serializer of every method. */
-function serialized(message: Message): Buffer {
+function serialized(message: EncodedMessage): Buffer {
   if (!(message instanceof Uint8Array)) {
     // grpc-js uses only those methods of a Buffer that Chunks has.
     return new Chunks(message) as unknown as Buffer;

@@ -9,10 +9,10 @@
 
 import type { ServerDuplexStream, ServerWritableStream } from '@grpc/grpc-js';
 import { type Bytes, Status } from '../../base/index.ts';
-import { collected, isStreamed, lengthOf } from '../../codec/index.ts';
+import { collected, type EncodedMessage, isStreamed, lengthOf } from '../../codec/index.ts';
 import { OK, STOPPED } from '../call-status.ts';
 import { MessagePump } from '../message-pump.ts';
-import type { CallStatus, DuplexStream, Message, SendStream } from '../port.ts';
+import type { CallStatus, DuplexStream, SendStream } from '../port.ts';
 import type { MethodObserver } from '../server.ts';
 import type { GrpcJsCall } from './call.ts';
 
@@ -26,7 +26,7 @@ export const SEND_BUFFER_BYTES_MAX: number = 128 * 1024;
 const MESSAGE_BYTES = 256;
 
 export class GrpcJsSendStream implements SendStream {
-  readonly #surface: ServerWritableStream<Bytes, Message> | ServerDuplexStream<Bytes, Message>;
+  readonly #surface: ServerWritableStream<Bytes, EncodedMessage> | ServerDuplexStream<Bytes, EncodedMessage>;
   readonly #call: GrpcJsCall;
   readonly #observer: MethodObserver;
   readonly #failed: (error: unknown) => void;
@@ -46,7 +46,7 @@ export class GrpcJsSendStream implements SendStream {
 
   /** `failed` gets the error of a listener. */
   constructor(
-    surface: ServerWritableStream<Bytes, Message> | ServerDuplexStream<Bytes, Message>,
+    surface: ServerWritableStream<Bytes, EncodedMessage> | ServerDuplexStream<Bytes, EncodedMessage>,
     call: GrpcJsCall,
     observer: MethodObserver,
     failed: (error: unknown) => void,
@@ -58,12 +58,12 @@ export class GrpcJsSendStream implements SendStream {
     call.sendStopped = () => this.#sendStatus(STOPPED);
   }
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     if (!this.#call.isOpen) return false;
     return this.#pump.isBusy || isStreamed(message) ? this.#pump.write(message) : this.#send(message);
   }
 
-  #send(message: Message): boolean {
+  #send(message: EncodedMessage): boolean {
     if (!this.#call.isOpen) return false;
     const bytes = lengthOf(message);
     const cost = bytes + MESSAGE_BYTES;
@@ -113,7 +113,7 @@ export class GrpcJsSendStream implements SendStream {
 }
 
 export class GrpcJsDuplexStream extends GrpcJsSendStream implements DuplexStream {
-  readonly #surface: ServerDuplexStream<Bytes, Message>;
+  readonly #surface: ServerDuplexStream<Bytes, EncodedMessage>;
   readonly #failed: (error: unknown) => void;
   #onMessage: ((message: Bytes) => void) | undefined;
   #onHalfClose: (() => void) | undefined;
@@ -121,7 +121,7 @@ export class GrpcJsDuplexStream extends GrpcJsSendStream implements DuplexStream
   #isShuttingDown = false;
 
   constructor(
-    surface: ServerDuplexStream<Bytes, Message>,
+    surface: ServerDuplexStream<Bytes, EncodedMessage>,
     call: GrpcJsCall,
     observer: MethodObserver,
     failed: (error: unknown) => void,

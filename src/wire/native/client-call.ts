@@ -7,8 +7,8 @@
  */
 
 import { type Bytes, Status } from '../../base/index.ts';
-import { lengthOf, type StreamedMessage, streamedMessage } from '../../codec/index.ts';
-import type { CallStatus, Message } from '../port.ts';
+import { type EncodedMessage, lengthOf, type StreamedMessage, streamedMessage } from '../../codec/index.ts';
+import type { CallStatus } from '../port.ts';
 import { END_OF_STREAM, Http2Code, WINDOW_BYTES_MAX } from './frame.ts';
 import { IncomingParts } from './incoming-parts.ts';
 import { DATA_FRAME_BYTES_MAX, STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES } from './limits.ts';
@@ -72,7 +72,7 @@ export class ClientCall implements Sender {
   // ---- For the caller ----
 
   /** Sends a message. Returns false if enough is buffered: wait for `writable` before the next one. */
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     if (this.#isOver || this.#isEnding) return false;
     const { transmitter } = this.#host;
     const length = lengthOf(message);
@@ -90,7 +90,7 @@ export class ClientCall implements Sender {
   }
 
   /** Sends a message at once as far as the server accepts it, and not at the end of the event-loop iteration. */
-  writeNow(message: Message): void {
+  writeNow(message: EncodedMessage): void {
     this.#host.transmitter.expectFlush();
     this.write(message);
     this.#host.transmitter.flush();

@@ -11,9 +11,10 @@
 
 import type { Duplex } from 'node:stream';
 import { AscendingMap, type Bytes, type Clock, Status } from '../../base/index.ts';
+import type { EncodedMessage } from '../../codec/index.ts';
 import { Scheduler } from '../../scheduler/index.ts';
 import { HeldBytes } from '../held-bytes.ts';
-import type { CallStatus, Message } from '../port.ts';
+import type { CallStatus } from '../port.ts';
 import { type CallHost, type CallListener, ClientCall } from './client-call.ts';
 import {
   ConnectionError,
@@ -146,7 +147,7 @@ export class ClientConnection implements FrameSink, CallHost {
    * Sends one request and returns its response. Rejects with an Error that has the text of the status, or if the
    * response takes too long.
    */
-  unary(path: string, request: Message, timeoutMs: number): Promise<Bytes> {
+  unary(path: string, request: EncodedMessage, timeoutMs: number): Promise<Bytes> {
     return new Promise((resolve, reject) => {
       let response: Bytes | undefined;
       const call = this.call(path, {

@@ -75,7 +75,7 @@ const PING_PAYLOAD: Buffer = Buffer.from('watchful');
 const SHUTDOWN_PING_PAYLOAD: Buffer = Buffer.from('farewell');
 const EMPTY: Buffer = Buffer.alloc(0);
 
-export class Connection implements FrameSink, StreamHost {
+export class ServerConnection implements FrameSink, StreamHost {
   readonly transmitter: Transmitter;
   readonly peer: string;
   readonly commonName: string | undefined;

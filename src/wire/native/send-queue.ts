@@ -9,8 +9,7 @@
  */
 
 import type { Bytes } from '../../base/index.ts';
-import { isStreamed, lengthOf } from '../../codec/index.ts';
-import type { Message } from '../port.ts';
+import { type EncodedMessage, isStreamed, lengthOf } from '../../codec/index.ts';
 import { writeUint32 } from './frame.ts';
 import type { Output } from './output.ts';
 
@@ -22,7 +21,7 @@ const MESSAGE_COST_BYTES = 256;
 const NO_PREFIX = -1;
 
 export class SendQueue {
-  readonly #messages: Message[] = [];
+  readonly #messages: EncodedMessage[] = [];
   /** For each: the length in its prefix, or NO_PREFIX. */
   readonly #lengths: number[] = [];
   #first = 0;
@@ -48,7 +47,7 @@ export class SendQueue {
   }
 
   /** Adds a message. Of a streamed message it adds only the prefix: the parts must follow. */
-  add(message: Message): void {
+  add(message: EncodedMessage): void {
     const length = lengthOf(message);
     this.#messages.push(message);
     this.#lengths.push(length);
@@ -56,7 +55,7 @@ export class SendQueue {
   }
 
   /** Adds the next part of a streamed message. */
-  addPart(part: Message): void {
+  addPart(part: EncodedMessage): void {
     this.#messages.push(part);
     this.#lengths.push(NO_PREFIX);
     this.#bytes += lengthOf(part);
@@ -125,9 +124,9 @@ export class SendQueue {
   }
 }
 
-const NOTHING: Message = [];
+const NOTHING: EncodedMessage = [];
 
-function chunkOf(message: Message, index: number): Bytes | undefined {
+function chunkOf(message: EncodedMessage, index: number): Bytes | undefined {
   if (message instanceof Uint8Array) return index === 0 ? message : undefined;
   return message[index];
 }

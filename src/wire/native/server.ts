@@ -2,23 +2,24 @@
  * The gRPC server on our own HTTP/2. It gets connections that begin with HTTP/2's preface. It knows HTTP/2 and gRPC,
  * and nothing of the services.
  *
- *     socket -- Connection --+-- Stream: a call -- handler
- *                            +-- Stream: a call -- handler
- *                Transmitter: what all of them send, batched into one write
+ *     socket -- ServerConnection --+-- Stream: a call -- handler
+ *                                  +-- Stream: a call -- handler
+ *                      Transmitter: what all of them send, batched into one write
  */
 
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { Bytes } from '../../base/index.ts';
+import type { EncodedMessage } from '../../codec/index.ts';
 import { Scheduler, Slices } from '../../scheduler/index.ts';
 import { commonNameOf } from '../../tls/index.ts';
 import { callStatusOf, INTERNAL } from '../call-status.ts';
 import { Connections } from '../connections.ts';
 import { HeldBytes } from '../held-bytes.ts';
-import type { CallStatus, DuplexHandler, Message, Method } from '../port.ts';
+import type { CallStatus, DuplexHandler, Method } from '../port.ts';
 import type { GrpcServer, GrpcServerOptions } from '../server.ts';
-import { Connection, type ConnectionContext, type Peer } from './connection.ts';
+import { type ConnectionContext, type Peer, ServerConnection } from './connection.ts';
 import type { MethodRoute } from './stream.ts';
 import type { CallStream } from './stream-host.ts';
 
@@ -26,7 +27,7 @@ export class NativeServer implements GrpcServer {
   readonly #onError: GrpcServerOptions['onError'];
   readonly #context: ConnectionContext;
   readonly #connections = new Connections();
-  readonly #serving = new Set<Connection>();
+  readonly #serving = new Set<ServerConnection>();
   #isClosing = false;
 
   constructor(options: GrpcServerOptions) {
@@ -60,7 +61,7 @@ export class NativeServer implements GrpcServer {
     // Nothing has been read from it, so the client knows that none of its calls has begun.
     if (this.#isClosing) socket.destroy();
     if (socket.destroyed) return;
-    const connection = new Connection(this.#context, socket, peerOf(socket));
+    const connection = new ServerConnection(this.#context, socket, peerOf(socket));
     this.#serving.add(connection);
     socket.once('close', () => this.#serving.delete(connection));
   }
@@ -71,7 +72,7 @@ export class NativeServer implements GrpcServer {
     await this.#connections.close(graceMs, () => void this.#each((connection) => connection.abort()));
   }
 
-  async #each(visit: (connection: Connection) => void): Promise<void> {
+  async #each(visit: (connection: ServerConnection) => void): Promise<void> {
     const slices = new Slices(this.#context.clock);
     for (const connection of this.#serving) {
       visit(connection);
@@ -96,7 +97,7 @@ export class NativeServer implements GrpcServer {
     }
   }
 
-  #unary(stream: CallStream, response: Message | Promise<Message>): void {
+  #unary(stream: CallStream, response: EncodedMessage | Promise<EncodedMessage>): void {
     if (!(response instanceof Promise)) return stream.respond(response);
     void response.then(
       (message) => this.#respond(stream, message),
@@ -105,7 +106,7 @@ export class NativeServer implements GrpcServer {
     return undefined;
   }
 
-  #respond(stream: CallStream, message: Message): void {
+  #respond(stream: CallStream, message: EncodedMessage): void {
     try {
       stream.respond(message);
     } catch (error) {

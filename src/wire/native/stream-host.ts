@@ -1,7 +1,8 @@
 /** What a stream needs of its connection. */
 
 import type { Bytes, Clock } from '../../base/index.ts';
-import type { CallContext, CallStatus, DuplexStream, Message, Method } from '../port.ts';
+import type { EncodedMessage } from '../../codec/index.ts';
+import type { CallContext, CallStatus, DuplexStream, Method } from '../port.ts';
 import type { Transmitter } from './transmitter.ts';
 
 /** A stream as its connection sees it. */
@@ -30,7 +31,7 @@ export interface OpenStream {
 /** The stream of a call, as the server sees it. */
 export interface CallStream extends OpenStream, CallContext, DuplexStream {
   /** Sends one message and ends the call. */
-  respond(message: Message): void;
+  respond(message: EncodedMessage): void;
   /**
    * Ends a call that cannot continue, by the client's fault or the server's. The client gets the status after what was
    * written, and the handler is notified that the call is over.

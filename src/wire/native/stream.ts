@@ -13,10 +13,10 @@
  */
 
 import { type Bytes, Fifo, Status, type Timer } from '../../base/index.ts';
-import { isStreamed, lengthOf, type StreamedMessage } from '../../codec/index.ts';
+import { type EncodedMessage, isStreamed, lengthOf, type StreamedMessage } from '../../codec/index.ts';
 import { OK, STOPPED } from '../call-status.ts';
 import { MessagePump } from '../message-pump.ts';
-import type { CallStatus, Message, Method } from '../port.ts';
+import type { CallStatus, Method } from '../port.ts';
 import type { MethodObserver } from '../server.ts';
 import { Http2Code, WINDOW_BYTES_MAX } from './frame.ts';
 import { DATA_FRAME_BYTES_MAX, STREAM_QUEUED_BYTES_MAX, STREAM_WINDOW_BYTES } from './limits.ts';
@@ -303,7 +303,7 @@ export class Stream implements CallStream, Sender {
 
   // ---- Sending, for handlers ----
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     if (this.#state !== 'open') return false;
     if (this.#pump?.isBusy === true || isStreamed(message)) return (this.#pump ??= this.#newPump()).write(message);
     const length = lengthOf(message);
@@ -376,7 +376,7 @@ export class Stream implements CallStream, Sender {
     });
   }
 
-  respond(message: Message): void {
+  respond(message: EncodedMessage): void {
     this.write(message);
     this.end();
   }

@@ -11,9 +11,9 @@
  */
 
 import type { Duplex } from 'node:stream';
+import type { EncodedMessage } from '../../codec/index.ts';
 import type { Scheduler } from '../../scheduler/index.ts';
 import type { Holder } from '../held-bytes.ts';
-import type { Message } from '../port.ts';
 import {
   ConnectionError,
   FRAME_BYTES_MAX,
@@ -98,7 +98,7 @@ export class Transmitter {
   }
 
   /** Sends a message of this length. The transmitter must be free for it and its prefix. */
-  message(streamId: number, message: Message, length: number): void {
+  message(streamId: number, message: EncodedMessage, length: number): void {
     const { output } = this;
     const at = this.dataHeader(streamId, PREFIX_BYTES + length, PREFIX_BYTES);
     output.slab[at] = 0;

@@ -1,11 +1,11 @@
 /** A client's conversation with a served watch stream, over a wire whose backpressure the test controls. */
 
 import { assert, type Bytes, keyOf, SeededPrng } from '../../../src/base/index.ts';
-import { collected, isStreamed, joined, lengthOf } from '../../../src/codec/index.ts';
+import { collected, type EncodedMessage, isStreamed, joined, lengthOf } from '../../../src/codec/index.ts';
 import { mvccpb, etcdserverpb as pb } from '../../../src/gen/etcd.js';
 import { memberWatchAccess, type WatchServiceOptions, watchMethod } from '../../../src/rpc/index.ts';
 import { WatchableStore, type WatchLimits } from '../../../src/watch/index.ts';
-import type { CallContext, CallStatus, DuplexStream, Message } from '../../../src/wire/index.ts';
+import type { CallContext, CallStatus, DuplexStream } from '../../../src/wire/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { testAuth } from '../../support/test-auth.ts';
@@ -27,7 +27,7 @@ export class FakeDuplexStream implements DuplexStream {
   #onHalfClose: () => void = () => {};
   #onWritable: () => void = () => {};
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     assert(this.credit > 0, 'a write after one that returned false');
     assert(this.ended === undefined, 'a write after the end');
     if (isStreamed(message)) {
@@ -39,7 +39,7 @@ export class FakeDuplexStream implements DuplexStream {
     return --this.credit > 0;
   }
 
-  async #pull(message: Message, bytes: number): Promise<void> {
+  async #pull(message: EncodedMessage, bytes: number): Promise<void> {
     const whole = await collected(message);
     assert(lengthOf(whole) === bytes, 'a streamed message has the length that it announced');
     if (this.write(whole)) this.#onWritable();

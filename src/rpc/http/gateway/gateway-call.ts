@@ -7,6 +7,7 @@
 
 import { type Bytes, type Clock, Status, type Timer } from '../../../base/index.ts';
 import {
+  type EncodedMessage,
   fragmentsOf,
   isStreamed,
   lengthOf,
@@ -20,7 +21,6 @@ import {
   type CallStatus,
   type DuplexStream,
   type HttpExchange,
-  type Message,
   MessagePump,
   type MethodObserver,
   OK,
@@ -125,7 +125,7 @@ export class GatewayCall implements CallContext, DuplexStream {
   }
 
   /** Sends the response of a unary call. Resolves when it is sent, or cannot be. */
-  async respond(message: Message): Promise<void> {
+  async respond(message: EncodedMessage): Promise<void> {
     if (!this.isOpen) return;
     if (isSmall(message)) {
       this.#observer.sent(lengthOf(message));
@@ -156,7 +156,7 @@ export class GatewayCall implements CallContext, DuplexStream {
 
   // ---- DuplexStream ----
 
-  write(message: Message): boolean {
+  write(message: EncodedMessage): boolean {
     if (!this.isOpen) return false;
     if (!isSmall(message)) return this.#pump.write(this.#asStreamed(message));
     if (this.#pump.isBusy) return this.#pump.write(message);
@@ -234,7 +234,7 @@ export class GatewayCall implements CallContext, DuplexStream {
   }
 
   /** Converts and sends a message in slices, at the client's pace, between two texts. */
-  async #sendLarge(message: Message, before: string, after: string): Promise<void> {
+  async #sendLarge(message: EncodedMessage, before: string, after: string): Promise<void> {
     const { streamedBytes, parts } = this.#asStreamed(message);
     this.#observer.sent(streamedBytes);
     const json = new JsonChunks(this.#response, streamedBytes);
@@ -264,7 +264,7 @@ export class GatewayCall implements CallContext, DuplexStream {
   }
 
   /** A message that is in memory counts against the limit of the port until it is sent. */
-  #asStreamed(message: Message): StreamedMessage {
+  #asStreamed(message: EncodedMessage): StreamedMessage {
     return isStreamed(message) ? message : streamedMessage(lengthOf(message), keptWhileSent(this.#exchange, message));
   }
 
@@ -295,13 +295,13 @@ export class GatewayCall implements CallContext, DuplexStream {
   }
 }
 
-async function* keptWhileSent(exchange: HttpExchange, message: Message): AsyncGenerator<Message> {
+async function* keptWhileSent(exchange: HttpExchange, message: EncodedMessage): AsyncGenerator<EncodedMessage> {
   exchange.keeps(lengthOf(message));
   yield message;
   exchange.keeps(0);
 }
 
-function isSmall(message: Message): boolean {
+function isSmall(message: EncodedMessage): boolean {
   return !isStreamed(message) && lengthOf(message) <= CHUNK_BYTES;
 }
 

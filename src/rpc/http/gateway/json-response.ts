@@ -4,13 +4,12 @@
  */
 
 import type { Bytes } from '../../../base/index.ts';
-import { joined } from '../../../codec/index.ts';
-import type { Message } from '../../../wire/index.ts';
+import { type EncodedMessage, joined } from '../../../codec/index.ts';
 import type { Field, Shape } from './shape.ts';
 
 const AS_TEXT = { longs: String, bytes: String };
 
-export function jsonOf(shape: Shape, message: Message): string {
+export function jsonOf(shape: Shape, message: EncodedMessage): string {
   return JSON.stringify(jsonValueOf(shape, joined(message)));
 }
 
