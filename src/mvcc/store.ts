@@ -36,6 +36,7 @@ import type {
 } from './operation.ts';
 import { collectRange, StoredRange } from './range.ts';
 import { isStray, Restoration } from './restore.ts';
+import type { KeyRevision } from './revision-numbers.ts';
 import { SavedIndexReader, savedBlocks } from './saved-index.ts';
 import { type LeaseBook, type MemoryUse, type StoreCounters, StoreState } from './state.ts';
 import { finish, KEYS_PER_STEP, type Steps } from './steps.ts';
@@ -157,6 +158,11 @@ export class Store implements History {
   /** Reads a small range into memory at once. Throws RequestError futureRevision, compacted. */
   range(operation: RangeOperation): RangeResult {
     return finish(collectRange(this.view(operation)));
+  }
+
+  /** The put of a key that is in effect at a revision that is not compacted. It reads no record. */
+  keyRevision(key: Key, revision: number): KeyRevision | undefined {
+    return this.#state.index.get(key, revision);
   }
 
   /**

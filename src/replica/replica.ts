@@ -54,6 +54,8 @@ export interface ReplicaOptions {
   readonly memberId: bigint;
   /** Ignores the copy on disk. */
   readonly restarts: boolean;
+  /** Called when a first copy is discarded because it does not fit the upstream's events. */
+  readonly discarded?: () => void;
   /** Called when the replica cannot continue. It must be stopped then. */
   readonly fatal: (error: Error) => void;
 }
@@ -150,9 +152,9 @@ export class Replica {
     const memberId = found?.origin.memberId ?? options.memberId;
     const parts = { ...options, directory, copyDisk, memberId, description: descriptionOf(memberId, options) };
     const copier = new Copier(parts);
-    const { copy, watch } = found === undefined ? await copier.first() : { copy: found, watch: undefined };
+    const { copy, state: copied, watch } = found === undefined ? await copier.first() : { copy: found };
     await directory.use(copy);
-    const state = await CopiedState.load(copy.backend, clock, logger);
+    const state = copied ?? (await CopiedState.load(copy.backend, clock, logger));
     const { currentRevision, compactRevision } = state.store;
     logger.info('opened the copy', { revision: currentRevision, 'compact-revision': compactRevision });
     const replica = new Replica({ ...parts, copier, state });
@@ -241,9 +243,8 @@ export class Replica {
 
   /** Replaces the copy. Streams whose watchers need older revisions are ended (watch/split-watch.ts). */
   async #copyAgain(): Promise<UpstreamWatch> {
-    const { clock, logger, copier, directory } = this.#options;
-    const { copy, watch } = await copier.make();
-    const next = await CopiedState.load(copy.backend, clock, logger);
+    const { logger, copier, directory } = this.#options;
+    const { copy, state: next, watch } = await copier.make();
     if (this.#isStopped) {
       watch.close();
       await copy.backend.close();

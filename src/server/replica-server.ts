@@ -31,20 +31,27 @@ const GRACE_MS = 1000;
 
 /** Resolves when the replica has stopped. Rejects if it cannot start or continue. */
 export async function startReplica(config: ReplicaConfig, logger: Logger): Promise<void> {
+  const discarded = { copies: 0 };
   for (let restarts = false; ; restarts = true) {
     try {
-      await runReplica(config, logger, restarts);
+      await runReplica(config, logger, restarts, discarded);
       logger.info('the replica has stopped');
       return;
     } catch (error) {
       if (!(error instanceof OtherHistoryError)) throw error;
+      discarded.copies++;
       // Its clients are disconnected and reconnect, like those of a member that was restored.
       logger.warn('the upstream has another history than before; restarting with a new copy', { error });
     }
   }
 }
 
-async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boolean): Promise<void> {
+async function runReplica(
+  config: ReplicaConfig,
+  logger: Logger,
+  restarts: boolean,
+  discarded: { copies: number },
+): Promise<void> {
   const { server } = config;
   const clock = new RealClock();
   const logThrottle = new LogThrottle(clock);
@@ -60,7 +67,13 @@ async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boole
     identity: { memberId },
     extensive: server.metricsExtensive,
     warningMs: server.requestWarningMs,
-    more: [...(replicaMetrics(() => replica) ?? []), ...auditMetrics(auditFile)],
+    more: [
+      ...(replicaMetrics(
+        () => replica,
+        () => discarded.copies,
+      ) ?? []),
+      ...auditMetrics(auditFile),
+    ],
     fileEnds: () => tls?.ends() ?? [],
   });
   let upstream: Upstream | undefined;
@@ -83,6 +96,7 @@ async function runReplica(config: ReplicaConfig, logger: Logger, restarts: boole
       attributes: config.attributes,
       memberId,
       restarts,
+      discarded: () => void discarded.copies++,
       fatal,
     });
     replica = await Promise.race([starting, ending.begun.then(() => undefined)]);

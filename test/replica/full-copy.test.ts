@@ -8,6 +8,7 @@ import { decodeKeyValue } from '../../src/mvcc/index.ts';
 import { findCompactRevision } from '../../src/replica/copy/compaction-tracker.ts';
 import { CopiedKeys } from '../../src/replica/copy/copied-keys.ts';
 import { type CopiedState, saveBase } from '../../src/replica/copy/copied-state.ts';
+import { checkNewCopy } from '../../src/replica/copy/event-check.ts';
 import { FullCopy } from '../../src/replica/copy/full-copy.ts';
 import { PageCursor } from '../../src/replica/copy/page-cursor.ts';
 import { EVERYTHING } from '../../src/replica/upstream/messages.ts';
@@ -49,9 +50,9 @@ class Model {
   write(keys: readonly string[], deleted: readonly string[] = [], value = new Uint8Array(1)): void {
     const state = new Map(this.states.at(-1));
     const revision = this.revision + 1;
-    const events = [...new Set(keys)].map((name): { kv: Kv } => {
+    const events = [...new Set(keys)].map((name): { type?: number; kv: Kv } => {
       const kv = { key: Buffer.from(name), mod_revision: revision };
-      if (deleted.includes(name) && state.delete(name)) return { kv };
+      if (deleted.includes(name) && state.delete(name)) return { type: 1, kv };
       const { create_revision = revision, version = 0 } = state.get(name) ?? {};
       state.set(name, { ...kv, create_revision, version: version + 1, value });
       return { kv: state.get(name) ?? kv };
@@ -109,6 +110,7 @@ test('a copy is right from its base revision on, also if every page meets a comp
     };
     const state = await model.copy(hasPrefix ? ['a'] : []);
     expect(state.currentRevision).toBe(model.revision);
+    await checkNewCopy(state.store, model.clock);
     const job = state.store.pendingCompaction();
     while (job?.step(1000) === false);
     for (let revision = state.base; revision <= model.revision; revision++) {

@@ -21,6 +21,7 @@ async function follow(table: MemoryTable, prefix: string, history: readonly stri
     (text.match(/\S+/g) ?? []).map((change) => {
       const [key, value] = change.split('=').map((part) => Buffer.from(part));
       return {
+        type: value === undefined ? 1 : 0,
         kv: { key: key ?? null, mod_revision: at + 2, ...(value && { value, version: 1, create_revision: at + 2 }) },
       };
     }),

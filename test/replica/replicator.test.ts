@@ -52,7 +52,9 @@ test('the replicator waits while the pacer says so', async () => {
 });
 
 test('revisions are joined across fragments, and a partial one is never passed on', async () => {
-  const event = (key: string, revision: number): object => ({ kv: { key: Buffer.from(key), mod_revision: revision } });
+  const event = (key: string, revision: number): object => ({
+    kv: { key: Buffer.from(key), mod_revision: revision, version: 1 },
+  });
   const upstream = scriptedUpstream(new SteppedClock(), {
     range: () => undefined,
     watch: (_, listener) => {

@@ -86,7 +86,11 @@ async function setup() {
     endUpstream: () => upstream?.end({ code: Status.unavailable, message: 'gone' }),
     create: (key: string, fields = {}) => send({ create_request: { key: Buffer.from(key), ...fields } }),
     events: (watchId: number, revisions: readonly number[], fragment = false) =>
-      respond({ watch_id: watchId, fragment, events: revisions.map((one) => ({ kv: { mod_revision: one } })) }),
+      respond({
+        watch_id: watchId,
+        fragment,
+        events: revisions.map((one) => ({ kv: { mod_revision: one, version: 1 } })),
+      }),
     /** What the client has received since the last call. */
     received: async (): Promise<string[]> => {
       for (let i = 0; i < 5; i++) {

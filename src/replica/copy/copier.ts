@@ -1,16 +1,19 @@
 /** Makes a new copy in the replica's directory, and retries the first one until it succeeds. */
 
 import { type Clock, ERRORS, type Logger } from '../../base/index.ts';
+import { StoreCorruptError } from '../../mvcc/index.ts';
 import { pause } from '../../scheduler/index.ts';
 import { CallError } from '../../wire/index.ts';
 import { isUnavailable } from '../upstream/connection.ts';
 import { isStaleToken, type Upstream } from '../upstream/upstream.ts';
-import { CompactedUpstreamError, UpstreamWatch } from '../upstream/upstream-watch.ts';
+import { CompactedUpstreamError, OutOfOrderError, UpstreamWatch } from '../upstream/upstream-watch.ts';
 import { findCompactRevision } from './compaction-tracker.ts';
 import type { CopiedKeys } from './copied-keys.ts';
-import { saveBase } from './copied-state.ts';
+import { CopiedState, saveBase } from './copied-state.ts';
 import type { Copy, ReplicaDirectory } from './directory.ts';
+import { checkNewCopy } from './event-check.ts';
 import { FullCopy } from './full-copy.ts';
+import { OtherHistoryError } from './history-check.ts';
 
 const RETRY_MS = 500;
 
@@ -25,17 +28,20 @@ export interface CopierOptions {
   readonly memberId: bigint;
   /** Describes this replica to the upstream. */
   readonly description: string;
+  /** Called when a first copy is discarded because it does not fit the upstream's events. */
+  readonly discarded?: () => void;
 }
 
 /** A complete copy, and the watch that continues it. The caller closes the watch. */
 export interface NewCopy {
   readonly copy: Copy;
+  readonly state: CopiedState;
   readonly watch: UpstreamWatch;
 }
 
 export class Copier {
   readonly #options: CopierOptions;
-  /** Set when a compaction has overtaken a copy of the history. It would do so again. */
+  /** Set when a copy of the history was overtaken by a compaction, or was inconsistent. That would happen again. */
   #skipsHistory = false;
 
   constructor(options: CopierOptions) {
@@ -44,7 +50,7 @@ export class Copier {
 
   /** Waits until the upstream can be reached. Rejects if the upstream does not let the replica read. */
   async first(): Promise<NewCopy> {
-    const { upstream, clock, logger, directory } = this.#options;
+    const { upstream, clock, logger, directory, discarded } = this.#options;
     for (;;) {
       try {
         // Old copies stay until the upstream has responded: they may be all that is left of it.
@@ -52,7 +58,8 @@ export class Copier {
         await directory.clear();
         return await this.make();
       } catch (error) {
-        if (error instanceof CallError && isStaleToken(error)) upstream.invalidateToken();
+        if (error instanceof OtherHistoryError) discarded?.();
+        else if (error instanceof CallError && isStaleToken(error)) upstream.invalidateToken();
         else if (error instanceof CallError && !isUnavailable(error)) throw rejected(error);
         else if (!(error instanceof CompactedUpstreamError || error instanceof CallError)) throw error;
         logger.warn('could not copy the upstream; trying again', { error });
@@ -61,22 +68,36 @@ export class Copier {
     }
   }
 
-  /** Makes one attempt. Rejects with CompactedUpstreamError, a CallError, or an error of the disk. */
+  /**
+   * Makes one attempt. Rejects with CompactedUpstreamError, OtherHistoryError, a CallError, or an error of the disk.
+   */
   async make(): Promise<NewCopy> {
-    const { upstream, logger, directory, keys, copiesHistory, memberId, description } = this.#options;
+    const { upstream, clock, logger, directory, keys, copiesHistory, memberId, description } = this.#options;
     const withHistory = copiesHistory && !this.#skipsHistory;
     const revision = withHistory ? await findCompactRevision(upstream, 1) : (await upstream.now()).revision;
     logger.info('copying the upstream', { endpoint: upstream.link.endpoint, revision });
     const watch = await UpstreamWatch.open(upstream, await upstream.link.connection(), revision + 1, description);
+    let copy: Copy | undefined;
     try {
-      const copy = await directory.make({ clusterId: upstream.clusterId, keys, memberId }, async (backend) => {
+      copy = await directory.make({ clusterId: upstream.clusterId, keys, memberId }, async (backend) => {
         const base = await new FullCopy({ ...this.#options, backend, revision, watch }).run();
         saveBase(backend, { revision: base, copiesHistory });
       });
+      const state = await CopiedState.load(copy.backend, clock, logger);
+      await checkNewCopy(state.store, clock);
       this.#skipsHistory = false;
-      return { copy, watch };
+      return { copy, state, watch };
     } catch (error) {
       watch.close();
+      if (copy !== undefined) await directory.discard(copy);
+      if (
+        error instanceof OtherHistoryError ||
+        error instanceof OutOfOrderError ||
+        error instanceof StoreCorruptError
+      ) {
+        this.#skipsHistory = true;
+        throw new OtherHistoryError(`the new copy is inconsistent: ${error.message}`);
+      }
       if (withHistory && error instanceof CompactedUpstreamError) {
         this.#skipsHistory = true;
         logger.warn('the upstream compacts faster than its history can be copied; copying the current revision');

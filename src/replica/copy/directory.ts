@@ -110,13 +110,18 @@ export class ReplicaDirectory {
       backend.commit(backend.applied);
       await backend.checkpoint();
     } catch (error) {
-      await backend.close();
-      await this.#options.tables.remove(`${this.#path}/${name}`);
+      await this.discard({ name, backend, origin });
       throw error;
     }
     // The copy is reopened, so that its content is read from the disk.
     await backend.close();
     return { name, backend: await this.#open(name), origin };
+  }
+
+  /** Closes and removes a copy that is not in use. */
+  async discard({ name, backend }: Copy): Promise<void> {
+    await backend.close();
+    await this.#options.tables.remove(`${this.#path}/${name}`);
   }
 
   /** Makes this the copy in use: onFailure is called for its failures. Removes all others, which must be closed. */

@@ -20,6 +20,7 @@ import type { UpstreamRange } from '../upstream/messages.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 import type { UpstreamWatch } from '../upstream/upstream-watch.ts';
 import type { CopiedKeys } from './copied-keys.ts';
+import { checkSuccessor } from './event-check.ts';
 import { PageCursor } from './page-cursor.ts';
 
 export interface FullCopyOptions {
@@ -49,8 +50,8 @@ export class FullCopy {
   }
 
   /**
-   * Resolves to the base revision when the copy has caught up with the upstream. Rejects with a CallError, or with
-   * CompactedUpstreamError if the watch fell behind a compaction.
+   * Resolves to the base revision when the copy has caught up with the upstream. Rejects with a CallError, with
+   * OtherHistoryError, or with CompactedUpstreamError if the watch fell behind a compaction.
    */
   async run(): Promise<number> {
     const { upstream, keys, backend, revision, watch } = this.#options;
@@ -106,6 +107,7 @@ export class FullCopy {
     const { backend, keys, watch } = this.#options;
     while (this.#stored < until) {
       const revision = await watch.next();
+      checkSuccessor(this.#stored, revision.main);
       let sub = 0;
       for (const change of revision.changes()) {
         if (keys.has(change.key)) putRecord(backend, revision.main, sub++, change);

@@ -22,7 +22,7 @@ const DIGEST_STATE = 'digest';
 /** Further changes of a revision are only counted. A million deletes would block the event loop. */
 const COMPARED_MAX = 1024;
 
-/** The upstream has another history than the one that was copied: it was restored from a backup, or rebuilt. */
+/** The upstream's history is not the one that was copied: it was restored or rebuilt, or its events do not fit. */
 export class OtherHistoryError extends Error {
   override readonly name = 'OtherHistoryError';
 }

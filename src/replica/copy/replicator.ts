@@ -5,6 +5,8 @@
  *     copy at r    watch from r | r equals ours         -> continue with r+1, r+2, ...
  *                               | r was compacted       -> make a new copy
  *                               | r is something else   -> another history: the replica restarts
+ *
+ * It also restarts if an event does not fit the copy (event-check.ts).
  */
 
 import type { Clock, Logger } from '../../base/index.ts';
@@ -16,9 +18,15 @@ import type { WatchableStore } from '../../watch/index.ts';
 import { CallError } from '../../wire/index.ts';
 import type { UpstreamConnection } from '../upstream/connection.ts';
 import { isStaleToken, type Upstream } from '../upstream/upstream.ts';
-import { CompactedUpstreamError, UpstreamRevision, UpstreamWatch } from '../upstream/upstream-watch.ts';
+import {
+  CompactedUpstreamError,
+  OutOfOrderError,
+  UpstreamRevision,
+  UpstreamWatch,
+} from '../upstream/upstream-watch.ts';
 import type { CopiedKeys } from './copied-keys.ts';
 import type { CopiedState } from './copied-state.ts';
+import { checkChanges, checkSuccessor } from './event-check.ts';
 import { checkHistory, OtherHistoryError, saveDigest } from './history-check.ts';
 
 /** The pause between a lost watch and the next one. */
@@ -129,6 +137,7 @@ export class Replicator {
       logThrottle.make('no space', () => logger.warn('there is no space on the disk for another copy', { error }));
       return;
     }
+    if (error instanceof OutOfOrderError) throw new OtherHistoryError(error.message);
     if (!(error instanceof CallError)) throw error;
     logThrottle.make(`${endpoint} ${error.message}`, () =>
       logger.warn('lost the watch upstream; opening another one', { endpoint, error }),
@@ -180,6 +189,10 @@ export class Replicator {
   async #store(revision: UpstreamRevision, watch: UpstreamWatch): Promise<void> {
     const { clock, keys, state, watchable, stored } = this.#options;
     const { backend, store } = state;
+    checkSuccessor(store.currentRevision, revision.main);
+    for (const _ of checkChanges(store, revision.main, copiedChanges(keys, revision))) {
+      await this.#interruption.unless(nextTick(clock));
+    }
     if (revision.count > KEYS_PER_STEP) backend.apart();
     const steps = store.takeSteps(revision.main, copiedChanges(keys, revision));
     let step = steps.next();

@@ -141,19 +141,27 @@ export function* decodeEvents(spans: readonly EventSpan[]): Generator<KeyValue, 
 }
 
 /**
- * Event { kv = 2 { mod_revision = 3 } }. It reads the whole KeyValue, so that a malformed one is found before a part of
- * its revision is stored.
+ * Event { type = 1, kv = 2 { mod_revision = 3, version = 4 } }. It reads the whole KeyValue, so that a malformed one is
+ * found before a part of its revision is stored.
  */
 function revisionOfEvent(event: ProtoReader): number {
-  if (!seek(event, 2)) return 0;
-  const kv = event.message();
-  let revision = 0;
-  while (kv.next()) {
+  let [isDelete, revision, version] = [false, 0, 0];
+  let kv: ProtoReader | undefined;
+  while (event.next()) {
+    if (event.field === 1) isDelete = event.bool();
+    else if (event.field === 2 && kv === undefined) kv = event.message();
+    else event.skip();
+  }
+  while (kv?.next() === true) {
     if (kv.field === 3) revision = kv.number();
-    else if (kv.field === 2 || kv.field === 4) kv.number();
+    else if (kv.field === 4) version = kv.number();
+    else if (kv.field === 2) kv.number();
     else if (kv.field === 1 || kv.field === 5) kv.bytes();
     else if (kv.field === 6) kv.bigint();
     else throw new ProtocolError(`a KeyValue with the unknown field ${kv.field}`);
+  }
+  if (isDelete ? version !== 0 : version < 1) {
+    throw new ProtocolError(`a ${isDelete ? 'delete' : 'put'} with version ${version}`);
   }
   return revision;
 }

@@ -31,6 +31,9 @@ export class CompactedUpstreamError extends Error {
   }
 }
 
+/** An event is not of a later revision than those before it. */
+export class OutOfOrderError extends MalformedResponseError {}
+
 /** All events of one revision. */
 export class UpstreamRevision {
   readonly main: number;
@@ -122,23 +125,25 @@ export class UpstreamWatch {
   }
 
   close(): void {
-    this.#call?.cancel();
-    this.#fail(new CallError({ code: Status.canceled, message: 'the watch was closed' }));
+    this.#cancel(new CallError({ code: Status.canceled, message: 'the watch was closed' }));
   }
 
   #receive(bytes: Bytes): void {
     if (this.#failure !== undefined) return;
     const { created, canceled, compactRevision, reason, isFragment, spans } = decodeWatchResponse(bytes);
     if (canceled) {
-      this.#call?.cancel();
-      this.#fail(compactRevision > 0 ? new CompactedUpstreamError(compactRevision) : new CallError(rejection(reason)));
+      this.#cancel(
+        compactRevision > 0 ? new CompactedUpstreamError(compactRevision) : new CallError(rejection(reason)),
+      );
       return;
     }
     this.#isCreated ||= created;
     for (const span of spans) {
       if (this.#open?.main !== span.revision) this.#finishRevision();
-      if (span.revision <= this.newest)
-        throw new MalformedResponseError(`an event of revision ${span.revision} after revision ${this.newest}`);
+      if (span.revision <= this.newest) {
+        this.#cancel(new OutOfOrderError(`an event of revision ${span.revision} after revision ${this.newest}`));
+        return;
+      }
       (this.#open ??= new UpstreamRevision(span.revision)).add(span);
     }
     if (!isFragment) this.#finishRevision();
@@ -159,6 +164,11 @@ export class UpstreamWatch {
     if (this.#queuedBytes < QUEUED_BYTES_MAX || this.#isPaused) return;
     this.#isPaused = true;
     this.#call?.pause();
+  }
+
+  #cancel(error: Error): void {
+    this.#call?.cancel();
+    this.#fail(error);
   }
 
   #fail(error: Error): void {

@@ -6,8 +6,11 @@ import { storeGauges } from './store-gauges.ts';
 
 const SECOND_MS = 1000;
 
-/** All are 0 until the replica runs. */
-export function replicaMetrics(replica: () => Replica | undefined): MemberMetricsOptions['more'] {
+/** All but the discarded copies, which count from the start of the process, are 0 until the replica runs. */
+export function replicaMetrics(
+  replica: () => Replica | undefined,
+  discardedCopies: () => number,
+): MemberMetricsOptions['more'] {
   const read = (number: (replica: Replica) => number) => (): number => {
     const running = replica();
     return running === undefined ? 0 : number(running);
@@ -36,6 +39,12 @@ export function replicaMetrics(replica: () => Replica | undefined): MemberMetric
       name: 'watchraft_replica_questions_total',
       help: 'Requests for the revision of the upstream. Concurrent linearizable reads share one.',
       read: read(({ lag }) => lag.requests),
+    },
+    {
+      type: 'counter',
+      name: 'watchraft_replica_discarded_copies_total',
+      help: 'Copies that were discarded because the history or the events of the upstream did not fit them.',
+      read: discardedCopies,
     },
   ];
 }
