@@ -67,14 +67,12 @@ export function bytesOf(key: Key): Bytes {
   return bytes;
 }
 
-/** The range that `key` and `range_end` of a request mean. */
 export function rangeOf(key: Key, rangeEnd: Key): KeyRange {
   if (rangeEnd === '') return { key, end: undefined };
   if (rangeEnd === '\0') return { key, end: KEY_INFINITY };
   return { key, end: rangeEnd };
 }
 
-/** Whether `key` lies in `range`. */
 export function inRange(range: KeyRange, key: Key): boolean {
   return range.end === undefined ? key === range.key : key >= range.key && key < range.end;
 }

@@ -29,7 +29,6 @@ export class Slab {
     return new Uint8Array(this.#memory, this.#used - bytes, bytes);
   }
 
-  /** A copy of the bytes from `from` on. */
   copy(bytes: Bytes, from: number): Bytes {
     const copy = this.cut(bytes.length - from);
     copyBytes(bytes, from, bytes.length, copy, 0);

@@ -90,7 +90,6 @@ export function encodeUserAdd({ name, passwordHash, noPassword }: UserAddFields)
   return pb.AuthUserAddRequest.encode({ name, hashedPassword, options: { no_password: noPassword } }).finish();
 }
 
-/** The logged form of a UserChangePassword. */
 export function encodeUserChangePassword(name: string, passwordHash: string): Bytes {
   return pb.AuthUserChangePasswordRequest.encode({ name, hashedPassword: base64Of(passwordHash) }).finish();
 }

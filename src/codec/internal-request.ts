@@ -67,7 +67,6 @@ export interface InternalRequest {
   readonly kind: InternalKind;
   /** The encoded request message. */
   readonly request: Bytes;
-  /** The author of the request. */
   readonly by: Author;
 }
 

@@ -23,7 +23,6 @@ const REMEMBERED_MAX = 64;
 const byName = new Map<MemberId, MemberForms>();
 const byLow = new Map<number, MemberForms>();
 
-/** The forms of the name of this member. */
 export function formsOf(name: MemberId): MemberForms {
   return byName.get(name) ?? remembered(name, BigInt(`0x${name}`));
 }

@@ -14,7 +14,6 @@ export interface PeerHello {
   readonly protocol: number;
   /** The sender's peer URLs, if it sends them. */
   readonly urls?: readonly string[];
-  /** Whether the sender's log is empty. */
   readonly emptyLog?: boolean;
 }
 
@@ -26,7 +25,6 @@ export interface PeerFrame {
   readonly quiet: boolean;
 }
 
-/** A chunk of a snapshot. */
 export interface SnapshotChunk {
   readonly hello: PeerHello | undefined;
   readonly message: Message | undefined;

@@ -45,7 +45,6 @@ export class ProtoReader {
    */
   #low = 0;
   #high = 0;
-  /** The number of the current field. */
   field = 0;
 
   /** Reads `bytes`, or the part from `at` to `end`. */
@@ -95,7 +94,6 @@ export class ProtoReader {
     return latin1Slice.call(this.#bytes, this.#at - length, this.#at);
   }
 
-  /** A string field. */
   text(): string {
     const bytes = this.bytes();
     try {
@@ -148,7 +146,6 @@ export class ProtoReader {
     return this.#low !== 0 || this.#high !== 0;
   }
 
-  /** Skips the current field. */
   skip(): void {
     // Groups are obsolete, but they nest. A counter replaces recursion, so that a sender cannot exhaust the stack.
     let groups = 0;

@@ -246,7 +246,6 @@ export function joined(message: EncodedMessage): Bytes {
   return message.length === 1 && message[0] !== undefined ? message[0] : Buffer.concat(message);
 }
 
-/** The message as fragments. */
 export function fragmentsOf(message: EncodedMessage): readonly Bytes[] {
   assert(!isStreamed(message), 'a streamed message must be collected first');
   return message instanceof Uint8Array ? [message] : message;

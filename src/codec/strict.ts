@@ -11,7 +11,6 @@ import { assert, type Bytes, InvariantError } from '../base/index.ts';
 /** A 64-bit number takes at most ten bytes of seven bits. */
 export const VARINT_BYTES_MAX = 10;
 
-/** The length of `value` as a varint. */
 export function varintBytes(value: number): number {
   let bytes = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;

@@ -9,7 +9,6 @@ import { ConfigError, type Note } from './flags/note.ts';
 import type { Settings } from './flags/settings.ts';
 import { isSecure, type MemberUrl } from './flags/url.ts';
 
-/** For the client port or the peer port. */
 export interface PortTlsConfig {
   readonly side: 'client' | 'peer';
   /** Shown to incoming connections. */

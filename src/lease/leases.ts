@@ -45,7 +45,6 @@ const COLUMNS = 4;
 /** The memory that the leader needs for the deadlines of a lease. Any member may come to lead. */
 const DEADLINES_BYTES = 110;
 
-/** No lease. */
 export const NO_LEASE = 0n;
 
 export class Leases {

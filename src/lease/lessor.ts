@@ -90,7 +90,6 @@ export class Lessor {
     return this.#promoting === undefined;
   }
 
-  /** A grant was applied. */
   granted(id: bigint, nowMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;

@@ -19,7 +19,6 @@ export class Rows {
     this.#columns = columns;
   }
 
-  /** The number of rows. */
   get length(): number {
     return this.#length;
   }

@@ -47,7 +47,6 @@ export interface MembershipSnapshot {
   readonly removed: readonly bigint[];
 }
 
-/** Whether one of the members has one of these peer URLs. */
 export function hasOneOf(members: readonly ClusterMember[], peerUrls: readonly string[]): boolean {
   return members.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
 }

@@ -8,7 +8,6 @@ import type { MachineRequest } from './request.ts';
 
 /** The frame of a record, its entry in the index, and so on. */
 const PUT_OVERHEAD_BYTES = 256;
-/** A lease, by itself. */
 const LEASE_BYTES = 64;
 
 /** Bytes that `request` would add, 0 for one that adds nothing. */

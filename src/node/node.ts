@@ -53,7 +53,6 @@ import { Quota } from './quota/quota.ts';
 import { Reader } from './read/reader.ts';
 import { RepairJournal } from './repair/repair-journal.ts';
 
-/** Slow applies that are logged. */
 const SLOW_APPLIES_PER_SECOND_MAX = 10;
 
 /** How long a read waits for an index while a disk is full. That may last for hours, and another member can respond. */
@@ -312,7 +311,6 @@ export class Node implements Member, LogOwner {
     return this.log.isLeader;
   }
 
-  /** How many changes of the leader this member has seen. */
   get leaderChanges(): number {
     return this.#leaderChanges;
   }

@@ -15,7 +15,6 @@ import { RESPONSE_BYTES_MAX } from './limits.ts';
 const KEEPALIVE_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5000;
 
-/** TLS settings for peers at https://. */
 export interface PeerTls {
   readonly credentials: TlsCredentials;
   readonly allowed: AllowedNames;
@@ -23,7 +22,6 @@ export interface PeerTls {
   readonly verifies: boolean;
 }
 
-/** Called when the connection opens and closes. */
 export type ChannelEvents = Pick<ClientConnectionOptions, 'onOpen' | 'onClosed'>;
 
 /**

@@ -31,7 +31,6 @@ export interface GrpcPeersOptions {
   readonly openChannel: OpenChannel;
   /** Whether this member's log is empty at the moment. */
   readonly hasEmptyLog?: () => boolean;
-  /** Called when a peer says that this member is excluded. */
   readonly excluded?: (why: Exclusion) => void;
   /** See PeerReceiver. */
   readonly reportDown: (peer: MemberId, isDown: boolean) => void;

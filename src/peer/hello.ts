@@ -21,13 +21,10 @@ export const STATE_METHOD = '/watchraftpb.Peer/State';
 export const MEMBERS_METHOD = '/watchraftpb.Peer/Members';
 export const REQUEST_METHOD = '/watchraftpb.Peer/Ask';
 
-/** Who this member is. */
 export interface MemberIdentity {
   readonly clusterId: bigint;
   readonly memberId: MemberId;
-  /** This member's peer URLs. */
   readonly urls?: readonly string[];
-  /** Whether its log is empty at the moment. */
   readonly hasEmptyLog?: (() => boolean) | undefined;
 }
 

@@ -44,7 +44,6 @@ export class IncomingSnapshot {
     if (chunk.last) this.#chunks?.finish(chunk.crc);
   }
 
-  /** The stream has broken. */
   brokenOff(): void {
     if (this.#chunks === undefined) this.#options.ended();
     else this.#chunks.fail(new Error('the sender of the snapshot has broken off'));

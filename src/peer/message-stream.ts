@@ -15,7 +15,6 @@ export interface MessageStreamEvents {
 
 export interface StreamProblem {
   readonly text: string;
-  /** The peer has rejected the stream. */
   readonly rejected: boolean;
   /** The connection was closed, or could not be opened. */
   readonly isDown?: boolean;

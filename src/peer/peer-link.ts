@@ -43,7 +43,6 @@ export interface PeerLinkOptions {
   readonly prng: Prng;
   readonly logger: Logger;
   readonly observer: PeerObserver;
-  /** The peer says that this member is excluded. */
   readonly excluded: (why: Exclusion) => void;
   /** Called at each change. */
   readonly reportDown: (isDown: boolean) => void;

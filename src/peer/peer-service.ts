@@ -41,7 +41,6 @@ export interface PeerServiceOptions {
   readonly receiver: PeerReceiver;
   /** Called after each valid hello: a peer that can connect can be reached. */
   readonly peerConnected?: ((peer: PeerAddress) => void) | undefined;
-  /** The members that this one knows of. */
   readonly members: () => readonly PeerMember[];
   /** Judges the request of a member without a log. */
   readonly rejoin: (request: RejoinRequest) => Promise<RejoinVerdict>;

@@ -24,7 +24,6 @@ export class ConfigurationHistory {
     return this.#last().configuration;
   }
 
-  /** Index of the entry that holds the latest configuration. */
   get latestIndex(): number {
     return this.#last().index;
   }

@@ -90,7 +90,6 @@ export interface TimeoutNow {
   readonly kind: 'timeoutNow';
 }
 
-/** Requests a leadership transfer to `target`. */
 export interface TransferLeadership {
   readonly kind: 'transferLeadership';
   readonly target: MemberId;

@@ -81,7 +81,6 @@ function raisesTerm(message: Message): boolean {
 
 export class Raft {
   readonly #state: RaftState;
-  /** The hard state in the last write. */
   #hardState: Stored['hardState'];
   #softState: SoftState;
   #writeNumber = 0;
@@ -108,7 +107,6 @@ export class Raft {
     return this.#state.leader;
   }
 
-  /** The commit index. */
   get commit(): number {
     return this.#state.log.commit;
   }
@@ -243,7 +241,6 @@ export class Raft {
     if (standing.role === 'leader') standing.commitDue = index;
   }
 
-  /** Everything up to `index` is applied. */
   appliedTo(index: number): void {
     this.#state.log.appliedTo(index);
     this.#applying.freeTo(index);

@@ -44,7 +44,6 @@ export function offerLeadership(state: RaftState, leadership: LeaderState): void
   state.send(transfer.target, { kind: 'timeoutNow' });
 }
 
-/** One tick of a transfer in progress. */
 export function tickTransfer(state: RaftState, leadership: LeaderState): void {
   const { transfer } = leadership;
   if (transfer === undefined) return;

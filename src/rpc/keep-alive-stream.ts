@@ -22,7 +22,6 @@ export interface KeepAliveOptions {
   readonly callers: Callers;
 }
 
-/** Leases renewed in a round. */
 const ROUND_LEASES_MAX = 1000;
 /** Requests that may wait. At this number the stream is not read. */
 const WAITING_MAX = 4000;

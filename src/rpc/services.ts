@@ -29,7 +29,6 @@ export interface ServicesOptions extends PreconditionOptions {
   readonly callers: Callers;
   readonly passwords: Passwords;
   readonly jwt: JwtTokens | undefined;
-  /** Watch.Watch, from rpc/watch. */
   readonly watch: Method;
   /** Called after each attempt to promote a learner, with the reason if it was rejected. */
   readonly promoted?: (rejection: string | undefined) => void;

@@ -2,7 +2,6 @@
 
 import { type Clock, SLICE_MS } from '../base/index.ts';
 
-/** Resolves after `delayMs`. */
 export function pause(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => void clock.after(delayMs, resolve));
 }

@@ -64,7 +64,6 @@ export interface Host {
   readonly ending: ShutdownReason;
   /** Called when the member runs, before it has found a leader. */
   readonly booted?: (node: Node) => void;
-  /** Called when clients are served. */
   readonly serving: () => unknown;
   /** Whether a leader hands over to another member first. True if not given; false if all members stop. */
   readonly handsOver?: boolean;

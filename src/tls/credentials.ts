@@ -39,7 +39,6 @@ export interface TlsProtocol {
 }
 
 export interface TlsCredentialsOptions {
-  /** The purpose of the credentials, for the log. */
   readonly purpose: string;
   readonly files: CredentialFiles;
   readonly protocol: TlsProtocol;

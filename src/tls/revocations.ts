@@ -21,7 +21,6 @@ export interface ChainedCertificate {
 const CHAIN_MAX = 100;
 
 export class Revocations {
-  /** The lists of each CA. */
   readonly #lists = new Map<string, RevocationList[]>();
   readonly #trusted: readonly X509Certificate[];
 

@@ -205,7 +205,6 @@ export class Pages {
     return true;
   }
 
-  /** Removes a key. */
   remove(page: number, slot: number): void {
     const words = this.wordsOf(page);
     const base = baseOf(page);
@@ -300,7 +299,6 @@ export class Pages {
     words[base + COUNT] = count;
   }
 
-  /** Writes the slot and the cell of a key. */
   #write(page: number, slotAt: number, at: number, key: PageKey): void {
     const words = this.wordsOf(page);
     const base = baseOf(page);

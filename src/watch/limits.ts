@@ -17,7 +17,6 @@ export const CHANNEL_RESPONSES_LOW = 64;
 /** Watchers that share one response. It bounds the search when a watcher is cancelled. */
 export const RESPONSE_WATCHERS_MAX = 1024;
 
-/** Bytes of events in a coalesced response. */
 export const COALESCED_BYTES_MAX: number = 64 * KIB;
 
 /**

@@ -10,7 +10,6 @@
 import type { Clock, Timer } from '../base/index.ts';
 import { SYNC_PERIOD_MS, VICTIM_RETRY_MS } from './limits.ts';
 
-/** The work of a loop. */
 export interface LoopWork {
   /** Runs one pass. Returns whether it made progress. */
   pass(): boolean;

@@ -110,7 +110,6 @@ export class WatchableStore implements Watchable {
     });
   }
 
-  /** Starts the loops. */
   start(): void {
     this.#syncLoop.start();
     this.#victimLoop.start();
@@ -221,7 +220,6 @@ export class WatchableStore implements Watchable {
     });
   }
 
-  /** Ends the unfinished notification. */
   #endNotification(): void {
     const unfinished = this.#unfinished;
     this.#unfinished = undefined;

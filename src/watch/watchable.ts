@@ -7,7 +7,6 @@ export interface Watchable {
   readonly limits: WatchLimits;
   /** Delivers every event from `startRev` on; 0 stands for those after the present revision. */
   watch(watcher: Watcher, startRev: number): void;
-  /** Ends the watcher. */
   cancel(watcher: Watcher): void;
   /** Queues a progress notification for the watcher: now if it is synced, else when it is. */
   progress(watcher: Watcher): void;

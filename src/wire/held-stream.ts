@@ -12,7 +12,6 @@ import type { CallStatus, DuplexStream } from './port.ts';
 export interface HeldStreamOptions {
   /** Called with each message. If it returns a promise, the message waits for it; a rejection ends the stream. */
   readonly before?: (message: Bytes) => Promise<void> | undefined;
-  /** Called when the handler ends the stream. */
   readonly ended?: () => void;
 }
 

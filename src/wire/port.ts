@@ -45,7 +45,6 @@ export interface CallContext {
  */
 export type UnaryHandler = (request: Bytes, call: CallContext) => EncodedMessage | Promise<EncodedMessage>;
 
-/** The sending side of a stream. */
 export interface SendStream {
   /**
    * Sends a message. Returns false if enough is buffered: wait for onWritable before the next one. A write after the
@@ -71,7 +70,6 @@ export interface DuplexStream extends SendStream {
   fail(error: unknown): void;
 }
 
-/** Handles a server-streaming call. */
 export type ServerStreamHandler = (request: Bytes, stream: SendStream, call: CallContext) => void | Promise<void>;
 
 /**

@@ -36,7 +36,6 @@ export interface LeaseCallsOptions {
   readonly transport: PeerTransport;
   /** Serves the requests while this member leads. */
   readonly keeper: Pick<LeaseKeeper, 'serveHere'>;
-  /** Proposes a request. */
   readonly propose: (proposal: Proposal) => Promise<Outcome>;
   /** For lease ids. Members must not have the same seed. */
   readonly prng: Prng;

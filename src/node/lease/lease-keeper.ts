@@ -54,7 +54,6 @@ const RENEWAL_PASSES_MAX = 4;
  */
 const BEFORE_ALL_GRANTS = 1;
 
-/** For the metrics. */
 export interface LeaseCounts {
   renewed: number;
   expired: number;

@@ -43,7 +43,6 @@ export interface MembershipChangesOptions {
   /** Resolves when this member has applied everything acknowledged before. */
   readonly readIndex: () => Promise<void>;
   readonly log: RaftLog;
-  /** Whether this member is connected to that one. */
   readonly isConnected: (id: MemberId) => boolean;
   readonly memberId: bigint;
   readonly clusterId: bigint;

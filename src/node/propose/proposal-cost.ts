@@ -7,7 +7,6 @@ import type { Proposal } from '../member.ts';
 
 const COSTLY_KINDS: ReadonlySet<InternalKind> = new Set(['put', 'txn', 'leaseGrant']);
 
-/** Whether requests of this kind can add data. */
 export function mayAddData({ kind }: Proposal): boolean {
   return COSTLY_KINDS.has(kind);
 }

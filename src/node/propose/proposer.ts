@@ -66,7 +66,6 @@ export interface ProposerOptions {
   readonly log: Pick<ReplicatedLog, 'propose' | 'proposeAsLeader'>;
   /** How long a proposal may wait for its outcome. */
   readonly timeoutMs: number;
-  /** The first id. */
   readonly firstId: number;
 }
 
@@ -80,7 +79,6 @@ export class Proposer {
   readonly #pending = new AscendingMap<Pending>();
   #sweep: Timer | undefined;
   #rejection: ErrorCode | undefined;
-  /** How many proposals have failed. */
   failed = 0;
 
   constructor(options: ProposerOptions) {

@@ -28,7 +28,6 @@ export class ResponseBudget {
     return this.#usedBytes;
   }
 
-  /** The number of requests that wait. */
   get waiting(): number {
     return this.#waiters.size;
   }

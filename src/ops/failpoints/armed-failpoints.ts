@@ -21,12 +21,10 @@ const PANIC_CODE = 2;
 export interface FailpointPowers {
   /** Ends the process as a crash would. */
   readonly die: (code: number) => void;
-  /** Blocks the thread. */
   readonly blockThread: (ms: number) => void;
   readonly chance: () => number;
 }
 
-/** For the current process. */
 export const PROCESS_POWERS: FailpointPowers = {
   /**
    * Like a crash: no 'exit' listener runs, nothing is flushed or closed. Only a thread of the pool finishes its current

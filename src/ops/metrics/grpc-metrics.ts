@@ -39,7 +39,6 @@ const TYPE_NAMES: Readonly<Record<MethodKind, string>> = {
 
 const HANDLING_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-/** The numbers of one method. */
 export class MethodMetrics {
   started = 0;
   received = 0;

@@ -119,7 +119,6 @@ export interface Counts {
   deletes: number;
   ranges: number;
   txns: number;
-  /** Bytes of keys and values in all puts. */
   putBytes: number;
   events: number;
   compactedKeys: number;

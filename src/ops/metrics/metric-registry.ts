@@ -43,7 +43,6 @@ export class MetricRegistry {
   readonly #families: ((library: Library) => string | Promise<string>)[] = [];
   #library: Promise<Library> | undefined;
 
-  /** The content type of render()'s text. */
   readonly contentType: string = 'text/plain; version=0.0.4; charset=utf-8';
 
   /** A number that is read at each scrape. */

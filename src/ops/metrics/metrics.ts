@@ -105,7 +105,6 @@ export interface Metrics {
   readonly watchResponsesSent: (seconds: number, responses: number, events: number) => void;
   /** A call has arrived, with the client's API version if it sends one (metadata client-api-version). */
   readonly clientRequest: (kind: 'unary' | 'stream', apiVersion: string | undefined) => void;
-  /** The result of a check of /livez or /readyz. */
   readonly healthChecked: (type: 'livez' | 'readyz', name: string, success: boolean) => void;
   readonly contentType: string;
   /** The text for Prometheus. */

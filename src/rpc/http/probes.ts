@@ -19,9 +19,7 @@ import { firstKeyOf } from './first-key.ts';
 
 /** Receives the result of each probe, for the metrics. */
 export interface ProbeObserver {
-  /** /health as a whole. */
   health(isHealthy: boolean): void;
-  /** One check. */
   check(type: 'livez' | 'readyz', name: string, isHealthy: boolean): void;
 }
 

@@ -116,7 +116,6 @@ export class WaitQueue {
     }
   }
 
-  /** The head of the queue. */
   head(): Promise<{ readonly kv: FoundKeyValue | undefined; readonly revision: number }> {
     return this.#services.first(byCreation(this.#prefix, this.#end, 'ASCEND'));
   }

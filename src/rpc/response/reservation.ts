@@ -33,7 +33,6 @@ export class Reservation {
     return this.#bytes;
   }
 
-  /** Runs `release` when it is closed. */
   onClose(release: () => void): void {
     if (this.#error === undefined) this.#onClose.push(release);
     else release();

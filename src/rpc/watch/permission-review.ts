@@ -24,7 +24,6 @@ export class PermissionReview {
     this.#scheduler = scheduler;
   }
 
-  /** How often permissions have changed. */
   get changes(): number {
     return this.#changes;
   }

@@ -39,7 +39,6 @@ export class ProgressTicker {
     this.#quiet?.delete(watchId);
   }
 
-  /** These watchers were sent an event. */
   sentEventsTo(watchers: readonly { readonly id: number }[]): void {
     const quiet = this.#quiet;
     if (quiet === undefined) return;

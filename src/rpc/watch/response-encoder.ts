@@ -33,7 +33,6 @@ export interface Control {
   readonly reason?: string;
 }
 
-/** An encoded EventChunk. */
 export interface EncodedChunk {
   readonly events: EncodedMessage;
   readonly bytes: number;

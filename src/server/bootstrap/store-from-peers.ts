@@ -81,7 +81,6 @@ async function rebuild(others: readonly string[], options: RebuildOptions): Prom
   }
 }
 
-/** One attempt with one member. */
 class RebuildAttempt {
   readonly #url: string;
   readonly #options: RebuildOptions;

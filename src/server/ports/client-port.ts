@@ -47,7 +47,6 @@ export interface OpenPortOptions {
   readonly site?: ((gateway: Gateway) => HttpServerOptions['site']) | undefined;
 }
 
-/** Handlers by path. */
 export type Gateway = ReadonlyMap<string, ExchangeHandler>;
 
 /** Rejects if it cannot listen at one of the addresses; then none is open. */

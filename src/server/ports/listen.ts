@@ -7,10 +7,8 @@ import type { TlsPolicy } from '../../tls/index.ts';
 import type { Entrance, ListenAddress } from '../../wire/index.ts';
 
 export interface Listening {
-  /** The flag that has the URLs. */
   readonly flag: string;
   readonly urls: readonly MemberUrl[];
-  /** For URLs with TLS. */
   readonly policyOf: (url: MemberUrl) => TlsPolicy | undefined;
   /** Whether other processes may listen at the same address. */
   readonly reusePort: boolean;

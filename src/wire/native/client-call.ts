@@ -37,7 +37,6 @@ export interface CallListener {
 export interface CallHost {
   readonly transmitter: Transmitter;
   readonly responseBytesMax: number;
-  /** The call is over. */
   left(call: ClientCall): void;
 }
 

@@ -84,7 +84,6 @@ export class ClientConnection implements FrameSink, CallHost {
   #peerSettings = INITIAL_SETTINGS;
   /** Bytes received since the server was last allowed more. */
   #receivedBytes = 0;
-  /** The call of the DATA frame that is arriving. */
   #dataCall: ClientCall | undefined;
   /** Set when no more calls can begin. */
   #problem: string | undefined;

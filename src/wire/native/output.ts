@@ -22,7 +22,6 @@ const LOOP_BYTES_MAX = 8;
 
 const SLAB_BYTES: readonly number[] = [2 * 1024, 16 * 1024, 64 * 1024];
 
-/** Slabs of each size that are kept for reuse. */
 const SLABS_KEPT_MAX = 64;
 
 const keptSlabs: readonly Buffer[][] = SLAB_BYTES.map(() => []);

@@ -94,7 +94,6 @@ export function firstKeysIn(member: Pick<Member, 'range'>): FirstKeys {
 /** After this time a search returns the keys that it has found. */
 const PAGE_MS = 200;
 
-/** Keys that a search reads at once. */
 const KEYS_READ = 100;
 
 interface SearchRequest {
