@@ -28,179 +28,108 @@ export const Status = {
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
 
+/** The name of a status in gRPC's Go library: 'OK', 'PermissionDenied'. */
+export function statusName(status: Status): string {
+  const [name = ''] = Object.entries(Status).find(([, code]) => code === status) ?? [];
+  return status === Status.ok ? 'OK' : name.charAt(0).toUpperCase() + name.slice(1);
+}
+
+/** The status and the text of each error. It is definite unless its row says otherwise. */
+const TABLE = {
+  emptyKey: ['invalidArgument', 'etcdserver: key is not provided'],
+  keyNotFound: ['invalidArgument', 'etcdserver: key not found'],
+  valueProvided: ['invalidArgument', 'etcdserver: value is provided'],
+  leaseProvided: ['invalidArgument', 'etcdserver: lease is provided'],
+  tooManyOps: ['invalidArgument', 'etcdserver: too many operations in txn request'],
+  duplicateKey: ['invalidArgument', 'etcdserver: duplicate key given in txn request'],
+  invalidClientApiVersion: ['invalidArgument', 'etcdserver: invalid client api version'],
+  invalidSortOption: ['invalidArgument', 'etcdserver: invalid sort option'],
+  rangeStreamUnsupported: ['unimplemented', 'RangeStream does not support custom sort orders'],
+  rangeStreamFiltered: ['unimplemented', 'RangeStream does not support revision filters'],
+  badMemberUrls: ['invalidArgument', 'etcdserver: given member URLs are invalid'],
+  requestTooLarge: ['invalidArgument', 'etcdserver: request is too large'],
+  compacted: ['outOfRange', 'etcdserver: mvcc: required revision has been compacted'],
+  futureRevision: ['outOfRange', 'etcdserver: mvcc: required revision is a future revision'],
+  noSpace: ['resourceExhausted', 'etcdserver: mvcc: database space exceeded'],
+  tooManyRequests: ['resourceExhausted', 'etcdserver: too many requests'],
+  leaseNotFound: ['notFound', 'etcdserver: requested lease not found'],
+  leaseExists: ['failedPrecondition', 'etcdserver: lease already exists'],
+  leaseTtlTooLarge: ['outOfRange', 'etcdserver: too large lease TTL'],
+  memberNotFound: ['notFound', 'etcdserver: member not found'],
+  memberIdExists: ['failedPrecondition', 'etcdserver: member ID already exist'],
+  peerUrlExists: ['failedPrecondition', 'etcdserver: Peer URLs already exists'],
+  notEnoughStarted: ['failedPrecondition', 'etcdserver: re-configuration failed due to not enough started members'],
+  memberNotLearner: ['failedPrecondition', 'etcdserver: can only promote a learner member'],
+  learnerNotReady: ['failedPrecondition', 'etcdserver: can only promote a learner member which is in sync with leader'],
+  tooManyLearners: ['failedPrecondition', 'etcdserver: too many learner members in cluster'],
+  notSupportedForLearner: ['failedPrecondition', 'etcdserver: rpc not supported for learner'],
+  badLeaderTransferee: ['failedPrecondition', 'etcdserver: bad leader transferee'],
+  unhealthy: ['unavailable', 'etcdserver: unhealthy cluster'],
+  clusterIdMismatch: ['failedPrecondition', 'etcdserver: cluster ID mismatch'],
+  notLeader: ['failedPrecondition', 'etcdserver: not leader'],
+  notCapable: ['failedPrecondition', 'etcdserver: not capable'],
+  noLeader: ['unavailable', 'etcdserver: no leader'],
+  leaderChanged: ['unavailable', 'etcdserver: leader changed', 'indefinite'],
+  stopped: ['unavailable', 'etcdserver: server stopped', 'indefinite'],
+  timeout: ['unavailable', 'etcdserver: request timed out', 'indefinite'],
+  corrupt: ['dataLoss', 'etcdserver: corrupt cluster'],
+  watchCanceled: ['canceled', 'etcdserver: watch canceled'],
+  // Used by locks and elections. etcd gives them no better status.
+  sessionExpired: ['unknown', 'mutex: session is expired'],
+  electionNoLeader: ['unknown', 'election: no leader'],
+  electionNotLeader: ['unknown', 'election: not leader'],
+  leaderKeyMissing: ['unknown', '"leader" field must be provided'],
+  userEmpty: ['invalidArgument', 'etcdserver: user name is empty'],
+  userExists: ['failedPrecondition', 'etcdserver: user name already exists'],
+  userNotFound: ['failedPrecondition', 'etcdserver: user name not found'],
+  roleEmpty: ['invalidArgument', 'etcdserver: role name is empty'],
+  roleExists: ['failedPrecondition', 'etcdserver: role name already exists'],
+  roleNotFound: ['failedPrecondition', 'etcdserver: role name not found'],
+  roleNotGranted: ['failedPrecondition', 'etcdserver: role is not granted to the user'],
+  permissionNotGiven: ['invalidArgument', 'etcdserver: permission not given'],
+  permissionNotGranted: ['failedPrecondition', 'etcdserver: permission is not granted to the role'],
+  permissionDenied: ['permissionDenied', 'etcdserver: permission denied'],
+  authFailed: ['invalidArgument', 'etcdserver: authentication failed, invalid user ID or password'],
+  authNotEnabled: ['failedPrecondition', 'etcdserver: authentication is not enabled'],
+  invalidAuthManagement: ['invalidArgument', 'etcdserver: invalid auth management'],
+  invalidAuthToken: ['unauthenticated', 'etcdserver: invalid auth token'],
+  oldAuthRevision: ['invalidArgument', 'etcdserver: revision of auth store is old'],
+  rootUserMissing: ['failedPrecondition', 'etcdserver: root user does not exist'],
+  rootRoleMissing: ['failedPrecondition', 'etcdserver: root user does not have root role'],
+  /** bcrypt uses only the first 72 bytes. The text is that of Go's library. */
+  passwordTooLong: ['unknown', 'bcrypt: password length exceeds 72 bytes'],
+  /** Used by the health service, with gRPC's text. */
+  unknownService: ['notFound', 'unknown service'],
+  /** etcd has no such error: it stops when the disk is full. */
+  logFailed: ['unavailable', 'etcdserver: the log cannot be written'],
+  /** etcd has no such limit. */
+  tooManyAlarms: ['resourceExhausted', 'etcdserver: too many alarms'],
+  /** Ours: etcd cannot store such a name. */
+  nameTooLongToSave: [
+    'failedPrecondition',
+    'etcdserver: a user or role has a name of more than 32768 bytes: delete it to save a snapshot',
+  ],
+  badDowngradeVersion: ['invalidArgument', 'etcdserver: wrong downgrade target version format'],
+  invalidDowngradeTarget: ['invalidArgument', 'etcdserver: invalid downgrade target version'],
+  /** Ours: an etcd of this version would agree. */
+  noDowngrade: ['failedPrecondition', 'etcdserver: watchraft has no older version that could read its data'],
+} as const;
+
+/** Names for the errors, ours. */
+export type ErrorCode = keyof typeof TABLE;
+
 interface ErrorRow {
   readonly status: Status;
   readonly text: string;
   readonly definite: boolean;
 }
 
-const definite = (status: Status, text: string): ErrorRow => ({ status, text: `etcdserver: ${text}`, definite: true });
-const indefinite = (status: Status, text: string): ErrorRow => ({
-  status,
-  text: `etcdserver: ${text}`,
-  definite: false,
-});
-
-/** Names for the errors, ours. */
-export type ErrorCode =
-  | 'emptyKey'
-  | 'keyNotFound'
-  | 'valueProvided'
-  | 'leaseProvided'
-  | 'tooManyOps'
-  | 'duplicateKey'
-  | 'invalidClientApiVersion'
-  | 'invalidSortOption'
-  | 'rangeStreamUnsupported'
-  | 'rangeStreamFiltered'
-  | 'badMemberUrls'
-  | 'requestTooLarge'
-  | 'compacted'
-  | 'futureRevision'
-  | 'noSpace'
-  | 'tooManyRequests'
-  | 'leaseNotFound'
-  | 'leaseExists'
-  | 'leaseTtlTooLarge'
-  | 'memberNotFound'
-  | 'memberIdExists'
-  | 'peerUrlExists'
-  | 'notEnoughStarted'
-  | 'memberNotLearner'
-  | 'learnerNotReady'
-  | 'tooManyLearners'
-  | 'notSupportedForLearner'
-  | 'badLeaderTransferee'
-  | 'unhealthy'
-  | 'clusterIdMismatch'
-  | 'notLeader'
-  | 'notCapable'
-  | 'noLeader'
-  | 'leaderChanged'
-  | 'stopped'
-  | 'timeout'
-  | 'corrupt'
-  | 'watchCanceled'
-  | 'sessionExpired'
-  | 'electionNoLeader'
-  | 'electionNotLeader'
-  | 'leaderKeyMissing'
-  | 'userEmpty'
-  | 'userExists'
-  | 'userNotFound'
-  | 'roleEmpty'
-  | 'roleExists'
-  | 'roleNotFound'
-  | 'roleNotGranted'
-  | 'permissionNotGiven'
-  | 'permissionNotGranted'
-  | 'permissionDenied'
-  | 'authFailed'
-  | 'authNotEnabled'
-  | 'invalidAuthManagement'
-  | 'invalidAuthToken'
-  | 'oldAuthRevision'
-  | 'rootUserMissing'
-  | 'rootRoleMissing'
-  | 'passwordTooLong'
-  | 'unknownService'
-  | 'logFailed'
-  | 'tooManyAlarms'
-  | 'nameTooLongToSave'
-  | 'badDowngradeVersion'
-  | 'invalidDowngradeTarget'
-  | 'noDowngrade';
-
-export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
-  emptyKey: definite(Status.invalidArgument, 'key is not provided'),
-  keyNotFound: definite(Status.invalidArgument, 'key not found'),
-  valueProvided: definite(Status.invalidArgument, 'value is provided'),
-  leaseProvided: definite(Status.invalidArgument, 'lease is provided'),
-  tooManyOps: definite(Status.invalidArgument, 'too many operations in txn request'),
-  duplicateKey: definite(Status.invalidArgument, 'duplicate key given in txn request'),
-  invalidClientApiVersion: definite(Status.invalidArgument, 'invalid client api version'),
-  invalidSortOption: definite(Status.invalidArgument, 'invalid sort option'),
-  rangeStreamUnsupported: {
-    status: Status.unimplemented,
-    text: 'RangeStream does not support custom sort orders',
-    definite: true,
-  },
-  rangeStreamFiltered: {
-    status: Status.unimplemented,
-    text: 'RangeStream does not support revision filters',
-    definite: true,
-  },
-  badMemberUrls: definite(Status.invalidArgument, 'given member URLs are invalid'),
-  requestTooLarge: definite(Status.invalidArgument, 'request is too large'),
-  compacted: definite(Status.outOfRange, 'mvcc: required revision has been compacted'),
-  futureRevision: definite(Status.outOfRange, 'mvcc: required revision is a future revision'),
-  noSpace: definite(Status.resourceExhausted, 'mvcc: database space exceeded'),
-  tooManyRequests: definite(Status.resourceExhausted, 'too many requests'),
-  leaseNotFound: definite(Status.notFound, 'requested lease not found'),
-  leaseExists: definite(Status.failedPrecondition, 'lease already exists'),
-  leaseTtlTooLarge: definite(Status.outOfRange, 'too large lease TTL'),
-  memberNotFound: definite(Status.notFound, 'member not found'),
-  memberIdExists: definite(Status.failedPrecondition, 'member ID already exist'),
-  peerUrlExists: definite(Status.failedPrecondition, 'Peer URLs already exists'),
-  notEnoughStarted: definite(Status.failedPrecondition, 're-configuration failed due to not enough started members'),
-  memberNotLearner: definite(Status.failedPrecondition, 'can only promote a learner member'),
-  learnerNotReady: definite(
-    Status.failedPrecondition,
-    'can only promote a learner member which is in sync with leader',
-  ),
-  tooManyLearners: definite(Status.failedPrecondition, 'too many learner members in cluster'),
-  notSupportedForLearner: definite(Status.failedPrecondition, 'rpc not supported for learner'),
-  badLeaderTransferee: definite(Status.failedPrecondition, 'bad leader transferee'),
-  unhealthy: definite(Status.unavailable, 'unhealthy cluster'),
-  clusterIdMismatch: definite(Status.failedPrecondition, 'cluster ID mismatch'),
-  notLeader: definite(Status.failedPrecondition, 'not leader'),
-  notCapable: definite(Status.failedPrecondition, 'not capable'),
-  noLeader: definite(Status.unavailable, 'no leader'),
-  leaderChanged: indefinite(Status.unavailable, 'leader changed'),
-  stopped: indefinite(Status.unavailable, 'server stopped'),
-  timeout: indefinite(Status.unavailable, 'request timed out'),
-  corrupt: definite(Status.dataLoss, 'corrupt cluster'),
-  watchCanceled: definite(Status.canceled, 'watch canceled'),
-  // Used by locks and elections. etcd gives them no better status.
-  sessionExpired: { status: Status.unknown, text: 'mutex: session is expired', definite: true },
-  electionNoLeader: { status: Status.unknown, text: 'election: no leader', definite: true },
-  electionNotLeader: { status: Status.unknown, text: 'election: not leader', definite: true },
-  leaderKeyMissing: { status: Status.unknown, text: '"leader" field must be provided', definite: true },
-  userEmpty: definite(Status.invalidArgument, 'user name is empty'),
-  userExists: definite(Status.failedPrecondition, 'user name already exists'),
-  userNotFound: definite(Status.failedPrecondition, 'user name not found'),
-  roleEmpty: definite(Status.invalidArgument, 'role name is empty'),
-  roleExists: definite(Status.failedPrecondition, 'role name already exists'),
-  roleNotFound: definite(Status.failedPrecondition, 'role name not found'),
-  roleNotGranted: definite(Status.failedPrecondition, 'role is not granted to the user'),
-  permissionNotGiven: definite(Status.invalidArgument, 'permission not given'),
-  permissionNotGranted: definite(Status.failedPrecondition, 'permission is not granted to the role'),
-  permissionDenied: definite(Status.permissionDenied, 'permission denied'),
-  authFailed: definite(Status.invalidArgument, 'authentication failed, invalid user ID or password'),
-  authNotEnabled: definite(Status.failedPrecondition, 'authentication is not enabled'),
-  invalidAuthManagement: definite(Status.invalidArgument, 'invalid auth management'),
-  invalidAuthToken: definite(Status.unauthenticated, 'invalid auth token'),
-  oldAuthRevision: definite(Status.invalidArgument, 'revision of auth store is old'),
-  rootUserMissing: definite(Status.failedPrecondition, 'root user does not exist'),
-  rootRoleMissing: definite(Status.failedPrecondition, 'root user does not have root role'),
-  /** bcrypt uses only the first 72 bytes. The text is that of Go's library. */
-  passwordTooLong: { status: Status.unknown, text: 'bcrypt: password length exceeds 72 bytes', definite: true },
-  /** Used by the health service, with gRPC's text. */
-  unknownService: { status: Status.notFound, text: 'unknown service', definite: true },
-  /** etcd has no such error: it stops when the disk is full. */
-  logFailed: definite(Status.unavailable, 'the log cannot be written'),
-  /** etcd has no such limit. */
-  tooManyAlarms: definite(Status.resourceExhausted, 'too many alarms'),
-  /** Ours: etcd cannot store such a name. */
-  nameTooLongToSave: definite(
-    Status.failedPrecondition,
-    'a user or role has a name of more than 32768 bytes: delete it to save a snapshot',
-  ),
-  badDowngradeVersion: definite(Status.invalidArgument, 'wrong downgrade target version format'),
-  invalidDowngradeTarget: definite(Status.invalidArgument, 'invalid downgrade target version'),
-  /** Ours: an etcd of this version would agree. */
-  noDowngrade: definite(Status.failedPrecondition, 'watchraft has no older version that could read its data'),
-};
+export const ERRORS = Object.fromEntries(
+  Object.entries(TABLE).map(([code, [status, text, outcome]]): [string, ErrorRow] => [
+    code,
+    { status: Status[status], text, definite: outcome !== 'indefinite' },
+  ]),
+) as Readonly<Record<ErrorCode, ErrorRow>>;
 
 /** A request that was rejected or failed, by its code in the table. */
 export class RequestError extends Error {

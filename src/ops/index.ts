@@ -8,6 +8,7 @@ export * from './logger.ts';
 export type { Counts, Live } from './metrics/metric-names.ts';
 export { MetricRegistry } from './metrics/metric-registry.ts';
 export * from './metrics/metrics.ts';
+export { type PeerObserver } from './metrics/peer-metrics.ts';
 export { descriptorLimit, registerProcessMetrics } from './metrics/process-metrics.ts';
 export * from './rate-limited-log.ts';
 export { notifyReady } from './readiness.ts';

@@ -8,11 +8,11 @@
 
 import { assert, type Bytes, type Clock, type Logger, type Prng } from '../base/index.ts';
 import { encodeAddressedRequest, encodeRaftMessage } from '../codec/index.ts';
+import type { PeerObserver } from '../ops/index.ts';
 import type { MemberId, Message, MessageOf } from '../raft/index.ts';
 import type { OpenChannel } from './channel.ts';
 import { helloTo, type MemberIdentity } from './hello.ts';
 import { PEER_MESSAGE_BYTES_MAX, SNAPSHOTS_SENT_AT_ONCE_MAX } from './limits.ts';
-import type { PeerObserver } from './observer.ts';
 import { PeerLink } from './peer-link.ts';
 import { RequestChannel } from './request-channel.ts';
 import { SnapshotUpload } from './snapshot-upload.ts';

@@ -5,10 +5,10 @@
 
 import { type Bytes, type Clock, EMPTY_BYTES, messageOf, Status } from '../base/index.ts';
 import { decodeSnapshotChunk, type SnapshotChunk } from '../codec/index.ts';
+import type { PeerObserver } from '../ops/index.ts';
 import type { MessageOf } from '../raft/index.ts';
 import type { DuplexStream } from '../wire/index.ts';
 import { IncomingChunks } from './incoming-chunks.ts';
-import type { PeerObserver } from './observer.ts';
 import type { StreamGuard } from './stream-guard.ts';
 import type { PeerReceiver } from './transport.ts';
 

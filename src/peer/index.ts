@@ -10,7 +10,6 @@ export { helloTo } from './hello.ts';
 export * from './interruption.ts';
 export * from './limits.ts';
 export * from './log-throttle.ts';
-export * from './observer.ts';
 export * from './peer-service.ts';
 export { fetchState } from './state-transfer.ts';
 export * from './transport.ts';

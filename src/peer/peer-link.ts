@@ -11,6 +11,7 @@
 
 import { type Bytes, type Clock, fraction, type Logger, type Prng, type Timer } from '../base/index.ts';
 import { encodePeerFrame } from '../codec/index.ts';
+import type { PeerObserver } from '../ops/index.ts';
 import type { MemberId } from '../raft/index.ts';
 import type { OpenChannel } from './channel.ts';
 import { helloTo, type MemberIdentity } from './hello.ts';
@@ -30,7 +31,6 @@ import {
 } from './limits.ts';
 import { LogThrottle } from './log-throttle.ts';
 import { MessageStream, type StreamProblem } from './message-stream.ts';
-import type { PeerObserver } from './observer.ts';
 import type { Exclusion } from './transport.ts';
 import { UnackedFrames } from './unacked-frames.ts';
 

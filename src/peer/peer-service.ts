@@ -15,6 +15,7 @@ import {
   type RejoinRequest,
   type RejoinVerdict,
 } from '../codec/index.ts';
+import type { PeerObserver } from '../ops/index.ts';
 import type { MemberId } from '../raft/index.ts';
 import type { CallContext, DuplexStream, Method } from '../wire/index.ts';
 import {
@@ -29,7 +30,6 @@ import {
 import { IncomingSnapshot } from './incoming-snapshot.ts';
 import { SNAPSHOTS_RECEIVED_AT_ONCE_MAX } from './limits.ts';
 import { LogThrottle } from './log-throttle.ts';
-import type { PeerObserver } from './observer.ts';
 import { sendState } from './state-transfer.ts';
 import { StreamGuard } from './stream-guard.ts';
 import type { OutgoingSnapshot, PeerAddress, PeerReceiver } from './transport.ts';

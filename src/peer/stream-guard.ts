@@ -4,11 +4,11 @@
 
 import { type Logger, Status } from '../base/index.ts';
 import { type PeerHello, ProtocolError, raftId } from '../codec/index.ts';
+import type { PeerObserver } from '../ops/index.ts';
 import type { MemberId, Message } from '../raft/index.ts';
 import type { CallContext, DuplexStream } from '../wire/index.ts';
 import { envelopeProblem, exclusionEnd, helloProblem, type MemberIdentity } from './hello.ts';
 import type { LogThrottle } from './log-throttle.ts';
-import type { PeerObserver } from './observer.ts';
 import type { PeerAddress, PeerReceiver } from './transport.ts';
 
 export interface StreamGuardOptions {

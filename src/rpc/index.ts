@@ -10,7 +10,6 @@ export { Audit } from './activity/audit.ts';
 export type { ExpensiveRequest } from './activity/expensive-requests.ts';
 export { TokenUsers } from './activity/token-users.ts';
 export { Callers } from './auth/callers.ts';
-export { GUARD_TABLE } from './auth/guard.ts';
 export { JwtTokens } from './auth/jwt-tokens.ts';
 export { Passwords } from './auth/passwords.ts';
 export * from './health.ts';

@@ -1,70 +1,114 @@
 /**
- * Every method of every service on etcd's client port, also those that are not served: as in etcd, their counters exist
- * from the start.
+ * Every method of every service on the client port: its kind, who may call it, and its paths in the JSON gateway, which
+ * are those of etcd 3.7.
  */
 
 import type { Method, UnaryHandler } from '../wire/index.ts';
 
-const UNARY: Readonly<Record<string, readonly string[]>> = {
-  'etcdserverpb.KV': ['Range', 'Put', 'DeleteRange', 'Txn', 'Compact'],
-  'etcdserverpb.Lease': ['LeaseGrant', 'LeaseRevoke', 'LeaseTimeToLive', 'LeaseLeases'],
-  'etcdserverpb.Cluster': ['MemberAdd', 'MemberRemove', 'MemberUpdate', 'MemberList', 'MemberPromote'],
-  'etcdserverpb.Maintenance': ['Alarm', 'Status', 'Defragment', 'Hash', 'HashKV', 'MoveLeader', 'Downgrade'],
-  'etcdserverpb.Auth': [
-    'AuthEnable',
-    'AuthDisable',
-    'AuthStatus',
-    'Authenticate',
-    'UserAdd',
-    'UserGet',
-    'UserList',
-    'UserDelete',
-    'UserChangePassword',
-    'UserGrantRole',
-    'UserRevokeRole',
-    'RoleAdd',
-    'RoleGet',
-    'RoleList',
-    'RoleDelete',
-    'RoleGrantPermission',
-    'RoleRevokePermission',
-  ],
-  'v3lockpb.Lock': ['Lock', 'Unlock'],
-  'v3electionpb.Election': ['Campaign', 'Proclaim', 'Leader', 'Resign'],
-  'grpc.health.v1.Health': ['Check'],
+/**
+ * Who may call a method (auth/guard.ts).
+ *
+ *     open      anybody
+ *     user      any authenticated user
+ *     admin     a user with role root
+ *     request   depends on the keys, the lease or the user in the request
+ *
+ * For the last kind, the guard only identifies the caller. The service checks what is read; the machine checks what is
+ * written, when it applies the entry. A proposal names its author; one without an author has no permissions.
+ */
+export type Rule = 'open' | 'user' | 'admin' | 'request';
+
+const SERVICES: Record<string, Record<string, [kind: Method['kind'], rule: Rule, ...paths: string[]]>> = {
+  'etcdserverpb.KV': {
+    Range: ['unary', 'request', 'kv/range'],
+    Put: ['unary', 'request', 'kv/put'],
+    DeleteRange: ['unary', 'request', 'kv/deleterange'],
+    Txn: ['unary', 'request', 'kv/txn'],
+    Compact: ['unary', 'request', 'kv/compaction'],
+    RangeStream: ['serverStream', 'request'],
+  },
+  'etcdserverpb.Watch': {
+    Watch: ['duplex', 'request', 'watch'],
+  },
+  'etcdserverpb.Lease': {
+    LeaseGrant: ['unary', 'request', 'lease/grant'],
+    LeaseRevoke: ['unary', 'request', 'lease/revoke', 'kv/lease/revoke'],
+    LeaseKeepAlive: ['duplex', 'user', 'lease/keepalive'],
+    LeaseTimeToLive: ['unary', 'request', 'lease/timetolive', 'kv/lease/timetolive'],
+    LeaseLeases: ['unary', 'user', 'lease/leases', 'kv/lease/leases'],
+  },
+  'etcdserverpb.Cluster': {
+    MemberAdd: ['unary', 'admin', 'cluster/member/add'],
+    MemberRemove: ['unary', 'admin', 'cluster/member/remove'],
+    MemberUpdate: ['unary', 'admin', 'cluster/member/update'],
+    MemberList: ['unary', 'user', 'cluster/member/list'],
+    MemberPromote: ['unary', 'admin', 'cluster/member/promote'],
+  },
+  'etcdserverpb.Maintenance': {
+    Alarm: ['unary', 'request', 'maintenance/alarm'],
+    Status: ['unary', 'user', 'maintenance/status'],
+    Defragment: ['unary', 'admin', 'maintenance/defragment'],
+    Hash: ['unary', 'admin', 'maintenance/hash'],
+    HashKV: ['unary', 'admin', 'maintenance/hashkv'],
+    Snapshot: ['serverStream', 'admin', 'maintenance/snapshot'],
+    MoveLeader: ['unary', 'admin', 'maintenance/transfer-leadership'],
+    Downgrade: ['unary', 'admin', 'maintenance/downgrade'],
+  },
+  'etcdserverpb.Auth': {
+    AuthEnable: ['unary', 'request', 'auth/enable'],
+    AuthDisable: ['unary', 'request', 'auth/disable'],
+    AuthStatus: ['unary', 'open', 'auth/status'],
+    Authenticate: ['unary', 'open', 'auth/authenticate'],
+    UserAdd: ['unary', 'request', 'auth/user/add'],
+    UserGet: ['unary', 'request', 'auth/user/get'],
+    UserList: ['unary', 'admin', 'auth/user/list'],
+    UserDelete: ['unary', 'request', 'auth/user/delete'],
+    UserChangePassword: ['unary', 'request', 'auth/user/changepw'],
+    UserGrantRole: ['unary', 'request', 'auth/user/grant'],
+    UserRevokeRole: ['unary', 'request', 'auth/user/revoke'],
+    RoleAdd: ['unary', 'request', 'auth/role/add'],
+    RoleGet: ['unary', 'request', 'auth/role/get'],
+    RoleList: ['unary', 'admin', 'auth/role/list'],
+    RoleDelete: ['unary', 'request', 'auth/role/delete'],
+    RoleGrantPermission: ['unary', 'request', 'auth/role/grant'],
+    RoleRevokePermission: ['unary', 'request', 'auth/role/revoke'],
+  },
+  'v3lockpb.Lock': {
+    Lock: ['unary', 'request', 'lock/lock'],
+    Unlock: ['unary', 'request', 'lock/unlock'],
+  },
+  'v3electionpb.Election': {
+    Campaign: ['unary', 'request', 'election/campaign'],
+    Proclaim: ['unary', 'request', 'election/proclaim'],
+    Leader: ['unary', 'request', 'election/leader'],
+    Observe: ['serverStream', 'request', 'election/observe'],
+    Resign: ['unary', 'request', 'election/resign'],
+  },
+  'grpc.health.v1.Health': {
+    Check: ['unary', 'open'],
+    Watch: ['serverStream', 'open'],
+  },
 };
 
-const SERVER_STREAM: Readonly<Record<string, readonly string[]>> = {
-  'etcdserverpb.KV': ['RangeStream'],
-  'etcdserverpb.Maintenance': ['Snapshot'],
-  'v3electionpb.Election': ['Observe'],
-  'grpc.health.v1.Health': ['Watch'],
-};
-
-const DUPLEX: Readonly<Record<string, readonly string[]>> = {
-  'etcdserverpb.Watch': ['Watch'],
-  'etcdserverpb.Lease': ['LeaseKeepAlive'],
-};
-
-export interface MethodEntry {
+interface MethodEntry {
   readonly kind: Method['kind'];
+  readonly rule: Rule;
+  /** Below /v3/. */
+  readonly paths: readonly string[];
 }
 
-function entriesOf(
-  services: Readonly<Record<string, readonly string[]>>,
-  kind: Method['kind'],
-): [string, MethodEntry][] {
-  return Object.entries(services).flatMap(([service, methods]) =>
-    methods.map((method): [string, MethodEntry] => [`/${service}/${method}`, { kind }]),
-  );
-}
+/** By full name, '/package.Service/Method'. */
+export const METHOD_TABLE: ReadonlyMap<string, MethodEntry> = new Map(
+  Object.entries(SERVICES).flatMap(([service, methods]) =>
+    Object.entries(methods).map(([name, [kind, rule, ...paths]]) => [`/${service}/${name}`, { kind, rule, paths }]),
+  ),
+);
 
-/** By full name, '/package.Service/Method'. The methods in the result of services() are served. */
-export const METHOD_TABLE: ReadonlyMap<string, MethodEntry> = new Map([
-  ...entriesOf(UNARY, 'unary'),
-  ...entriesOf(SERVER_STREAM, 'serverStream'),
-  ...entriesOf(DUPLEX, 'duplex'),
-]);
+/**
+ * The file that describes all messages and methods. This module is one folder below the top, like the bundle that it
+ * becomes a part of (vite.config.ts), so the path is right in both.
+ */
+export const DESCRIPTOR: URL = new URL('../gen/descriptor.json', import.meta.url);
 
 /** The methods of one service, by full name. */
 export type ServiceMethods = readonly (readonly [string, Method])[];

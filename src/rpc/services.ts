@@ -1,17 +1,13 @@
 /** All services of the client port, put together. */
 
-import { assert, type Failpoints } from '../base/index.ts';
-import type { Member } from '../node/index.ts';
+import { assert } from '../base/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
 import { intercept, type Method, type Methods } from '../wire/index.ts';
-import type { Callers } from './auth/callers.ts';
 import { guard } from './auth/guard.ts';
-import type { JwtTokens } from './auth/jwt-tokens.ts';
-import type { Passwords } from './auth/passwords.ts';
-import { authMethods } from './auth.ts';
+import { type AuthOptions, authMethods } from './auth.ts';
 import { clusterMethods } from './cluster.ts';
 import { healthMethods, type ServingState } from './health.ts';
-import { kvMethods } from './kv.ts';
+import { type KvOptions, kvMethods } from './kv.ts';
 import { leaseMethods } from './lease.ts';
 import { maintenanceMethods } from './maintenance.ts';
 import { METHOD_TABLE } from './method-table.ts';
@@ -19,20 +15,11 @@ import { type PreconditionOptions, preconditions } from './preconditions.ts';
 import { electionMethods } from './recipes/election.ts';
 import { lockMethods } from './recipes/lock.ts';
 
-export interface ServicesOptions extends PreconditionOptions {
-  readonly member: Member;
-  /** --max-request-bytes */
-  readonly requestBytesMax: number;
-  /** --max-txn-ops */
-  readonly txnOpsMax: number;
+export interface ServicesOptions extends Omit<PreconditionOptions, 'member'>, KvOptions, AuthOptions {
   readonly serving: ServingState;
-  readonly callers: Callers;
-  readonly passwords: Passwords;
-  readonly jwt: JwtTokens | undefined;
   readonly watch: Method;
   /** Called after each attempt to promote a learner, with the reason if it was rejected. */
   readonly promoted?: (rejection: string | undefined) => void;
-  readonly failpoints?: Failpoints | undefined;
   /** Locks and elections wait for changes in it. */
   readonly watchable: WatchableStore;
 }
@@ -45,7 +32,7 @@ export function receiveBytesMax(requestBytesMax: number): number {
   return requestBytesMax + REQUEST_OVERHEAD_BYTES;
 }
 
-/** All methods that are served. Those of METHOD_TABLE that are missing here return Unimplemented. */
+/** The methods of METHOD_TABLE, with their interceptors. */
 export function services(options: ServicesOptions): Methods {
   const { callers, member } = options;
   const methods = new Map<string, Method>([

@@ -80,7 +80,7 @@ async function scrape(metrics: Metrics): Promise<Map<string, number>> {
 async function feedAll(metrics: Metrics): Promise<string> {
   for (const name of Object.keys(metrics.counts) as (keyof typeof metrics.counts)[]) metrics.counts[name] += 1;
   for (const observe of Object.values(metrics.observe)) observe(0.01);
-  metrics.applied('Put', 0.001, true);
+  metrics.applied('put', 0.001, true);
   metrics.rangeEnded(0.001, false);
   metrics.requestEnded('put', 0.001, true);
   metrics.watchResponsesSent(0.5, 1, 10);
@@ -99,8 +99,8 @@ test("metrics have etcd's names", async () => {
   metrics.observe.walSyncSeconds(0.003);
   metrics.observe.backendSnapshotSeconds(0.02);
   metrics.observe.snapshotSaveSeconds(0.02);
-  metrics.applied('Put', 0.0003, true);
-  metrics.applied('Txn', 0.5, false);
+  metrics.applied('put', 0.0003, true);
+  metrics.applied('txn', 0.5, false);
   metrics.requestEnded('range', 0.003, true);
   const series = await scrape(metrics);
   const expected = {

@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { decodePeerFrame, encodePeerAck } from '../../src/codec/index.ts';
+import type { PeerObserver } from '../../src/ops/metrics/peer-metrics.ts';
 import { MESSAGES_METHOD, SNAPSHOT_METHOD } from '../../src/peer/hello.ts';
 import {
   BULK_QUEUE_BYTES_MAX,
@@ -11,7 +12,6 @@ import {
   fetchMembers,
   fetchMembersFromAny,
   PEER_MESSAGE_BYTES_MAX,
-  type PeerObserver,
   type PeerTransport,
   PROBE_MS,
   RECONNECT_MS_MAX,

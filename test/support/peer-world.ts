@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net';
 import { type Bytes, type Clock, type Logger, SeededPrng, SILENT_LOGGER } from '../../src/base/index.ts';
 import { RealClock } from '../../src/clock/index.ts';
+import type { PeerObserver } from '../../src/ops/metrics/peer-metrics.ts';
 import {
   channelOpener,
   type Exclusion,
@@ -11,7 +12,6 @@ import {
   type OutgoingSnapshot,
   PEER_REQUEST_BYTES_MAX,
   type PeerAddress,
-  type PeerObserver,
   type PeerReceiver,
   type PeerTransport,
   peerMethods,

@@ -5,29 +5,11 @@
  * The numbers of a method are plain fields of its MethodMetrics, which the server keeps.
  */
 
-import { Status } from '../../base/index.ts';
+import { Status, statusName } from '../../base/index.ts';
 import type { CounterSeries, MetricRegistry, Observe } from './metric-registry.ts';
 
-/** The values of the label grpc_code, in the order of the codes. */
-const CODE_NAMES: Readonly<Record<Status, string>> = {
-  [Status.ok]: 'OK',
-  [Status.canceled]: 'Canceled',
-  [Status.unknown]: 'Unknown',
-  [Status.invalidArgument]: 'InvalidArgument',
-  [Status.deadlineExceeded]: 'DeadlineExceeded',
-  [Status.notFound]: 'NotFound',
-  [Status.alreadyExists]: 'AlreadyExists',
-  [Status.permissionDenied]: 'PermissionDenied',
-  [Status.resourceExhausted]: 'ResourceExhausted',
-  [Status.failedPrecondition]: 'FailedPrecondition',
-  [Status.aborted]: 'Aborted',
-  [Status.outOfRange]: 'OutOfRange',
-  [Status.unimplemented]: 'Unimplemented',
-  [Status.internal]: 'Internal',
-  [Status.unavailable]: 'Unavailable',
-  [Status.dataLoss]: 'DataLoss',
-  [Status.unauthenticated]: 'Unauthenticated',
-};
+/** The codes in order, with their values of the label grpc_code. */
+const CODES = Object.values(Status).map((code) => [code, statusName(code)] as const);
 
 export type MethodKind = 'unary' | 'serverStream' | 'duplex';
 
@@ -44,7 +26,7 @@ export class MethodMetrics {
   received = 0;
   sent = 0;
   /** By code. */
-  readonly handled: number[] = Object.keys(CODE_NAMES).map(() => 0);
+  readonly handled: number[] = CODES.map(() => 0);
   readonly #observe: Observe | undefined;
 
   constructor(observe: Observe | undefined) {
@@ -85,8 +67,8 @@ export function registerGrpcMetrics(
     started.push({ labels, read: () => metrics.started });
     received.push({ labels, read: () => metrics.received });
     sent.push({ labels, read: () => metrics.sent });
-    for (const [code, codeName] of Object.entries(CODE_NAMES)) {
-      handled.push({ labels: { grpc_code: codeName, ...labels }, read: () => metrics.handled[Number(code)] ?? 0 });
+    for (const [code, codeName] of CODES) {
+      handled.push({ labels: { grpc_code: codeName, ...labels }, read: () => metrics.handled[code] ?? 0 });
     }
   }
   registry.table({ name: 'grpc_server_started_total', help: 'Calls begun.' }, started);

@@ -21,160 +21,127 @@ const counter = (name: string, help: string): Reading => ({ type: 'counter', nam
 const gauge = (name: string, help: string): Reading => ({ type: 'gauge', name, help });
 
 /** Values of other parts, read at each scrape. */
-export interface Live {
-  readonly hasLeader: boolean;
-  readonly isLeader: boolean;
-  readonly isLearner: boolean;
-  readonly leaderChanges: number;
-  readonly proposalsCommitted: number;
-  readonly proposalsApplied: number;
-  readonly proposalsPending: number;
-  /** Whether a snapshot from the leader is replacing the store. */
-  readonly applyingSnapshot: boolean;
-  readonly defragmenting: boolean;
-  readonly quotaBytes: number;
-  readonly memoryBytes: number;
-  readonly memoryQuotaBytes: number;
-  /** The part of the data's memory that is in V8's heap. */
-  readonly dataHeapBytes: number;
-  readonly dataHeapQuotaBytes: number;
-  /** The budget of large responses. */
-  readonly responseBytes: number;
-  readonly responseQuotaBytes: number;
-  readonly responsesWaiting: number;
-  readonly responsesTooLarge: number;
-  readonly responsesTimedOut: number;
-  readonly responsesStalled: number;
-  readonly currentRevision: number;
-  readonly compactRevision: number;
-  readonly authRevision: number;
-  readonly keys: number;
-  readonly sizeBytes: number;
-  readonly sizeInUseBytes: number;
-  /** Open iterators and snapshots of the backend. */
-  readonly openReads: number;
-  readonly watchStreams: number;
-  readonly watchers: number;
-  /** Unsynced watchers and victims. */
-  readonly slowWatchers: number;
-  /** Events that were handed to a stream and that its send loop has not taken. */
-  readonly pendingEvents: number;
-}
-
-export const LIVE: Readonly<Record<keyof Live, Reading>> = {
-  hasLeader: gauge('etcd_server_has_leader', '1 if this member knows a leader, else 0.'),
-  isLeader: gauge('etcd_server_is_leader', '1 if this member leads, else 0.'),
-  isLearner: gauge('etcd_server_is_learner', '1 if this member is a learner, else 0.'),
-  leaderChanges: counter('etcd_server_leader_changes_seen_total', 'Changes of leader that this member has seen.'),
-  proposalsCommitted: gauge('etcd_server_proposals_committed_total', 'Index of the last committed entry.'),
-  proposalsApplied: gauge('etcd_server_proposals_applied_total', 'Index of the last applied entry.'),
-  proposalsPending: gauge('etcd_server_proposals_pending', 'Proposals that wait to be committed and applied.'),
-  applyingSnapshot: gauge(
+export const LIVE = {
+  hasLeader: ['gauge', 'etcd_server_has_leader', '1 if this member knows a leader, else 0.'],
+  isLeader: ['gauge', 'etcd_server_is_leader', '1 if this member leads, else 0.'],
+  isLearner: ['gauge', 'etcd_server_is_learner', '1 if this member is a learner, else 0.'],
+  leaderChanges: ['counter', 'etcd_server_leader_changes_seen_total', 'Changes of leader that this member has seen.'],
+  proposalsCommitted: ['gauge', 'etcd_server_proposals_committed_total', 'Index of the last committed entry.'],
+  proposalsApplied: ['gauge', 'etcd_server_proposals_applied_total', 'Index of the last applied entry.'],
+  proposalsPending: ['gauge', 'etcd_server_proposals_pending', 'Proposals that wait to be committed and applied.'],
+  applyingSnapshot: [
+    'gauge',
     'etcd_server_snapshot_apply_in_progress_total',
     "1 while the leader's snapshot is being installed, else 0.",
-  ),
-  defragmenting: gauge('etcd_disk_defrag_inflight', '1 while the store is being defragmented, else 0.'),
-  quotaBytes: gauge('etcd_server_quota_backend_bytes', 'Size at which the store takes no more writes.'),
-  memoryBytes: gauge('watchraft_data_memory_bytes', 'Memory that keys, revisions and leases take.'),
-  memoryQuotaBytes: gauge(
+  ],
+  defragmenting: ['gauge', 'etcd_disk_defrag_inflight', '1 while the store is being defragmented, else 0.'],
+  quotaBytes: ['gauge', 'etcd_server_quota_backend_bytes', 'Size at which the store takes no more writes.'],
+  memoryBytes: ['gauge', 'watchraft_data_memory_bytes', 'Memory that keys, revisions and leases take.'],
+  memoryQuotaBytes: [
+    'gauge',
     'watchraft_data_memory_quota_bytes',
     'Memory of keys, revisions and leases at which writes are rejected.',
-  ),
-  dataHeapBytes: gauge('watchraft_data_heap_bytes', "The data's memory in Node's heap: the ends of very long keys."),
-  dataHeapQuotaBytes: gauge(
+  ],
+  dataHeapBytes: [
+    'gauge',
+    'watchraft_data_heap_bytes',
+    "The data's memory in Node's heap: the ends of very long keys.",
+  ],
+  dataHeapQuotaBytes: [
+    'gauge',
     'watchraft_data_heap_quota_bytes',
     'Heap use of very long keys at which writes are rejected.',
-  ),
-  responseBytes: gauge('watchraft_response_memory_bytes', 'Memory that large responses and their sorts take.'),
-  responseQuotaBytes: gauge('watchraft_response_memory_quota_bytes', 'Memory that large responses may take together.'),
-  responsesWaiting: gauge('watchraft_responses_waiting', 'Requests that wait for memory for their responses.'),
-  responsesTooLarge: counter(
+  ],
+  responseBytes: ['gauge', 'watchraft_response_memory_bytes', 'Memory that large responses and their sorts take.'],
+  responseQuotaBytes: [
+    'gauge',
+    'watchraft_response_memory_quota_bytes',
+    'Memory that large responses may take together.',
+  ],
+  responsesWaiting: ['gauge', 'watchraft_responses_waiting', 'Requests that wait for memory for their responses.'],
+  responsesTooLarge: [
+    'counter',
     'watchraft_responses_too_large_total',
     'Requests rejected because the response cannot fit.',
-  ),
-  responsesTimedOut: counter(
+  ],
+  responsesTimedOut: [
+    'counter',
     'watchraft_responses_timed_out_total',
     'Reads rejected after a minute of waiting for memory.',
-  ),
-  responsesStalled: counter(
+  ],
+  responsesStalled: [
+    'counter',
     'watchraft_responses_stalled_total',
     'Large responses dropped because the client did not read.',
-  ),
-  currentRevision: gauge('etcd_debugging_mvcc_current_revision', 'Revision of the store.'),
-  compactRevision: gauge('etcd_debugging_mvcc_compact_revision', 'Revision of the last compaction.'),
-  authRevision: gauge('etcd_debugging_auth_revision', 'Revision of the auth store.'),
-  keys: gauge('etcd_debugging_mvcc_keys_total', 'Keys in the index.'),
-  sizeBytes: gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the store on disk.'),
-  sizeInUseBytes: gauge('etcd_mvcc_db_total_size_in_use_in_bytes', 'Size of what the store holds on disk.'),
-  openReads: gauge('etcd_mvcc_db_open_read_transactions', 'Reads of the store in flight.'),
-  watchStreams: gauge('etcd_debugging_mvcc_watch_stream_total', 'Open watch streams.'),
-  watchers: gauge('etcd_debugging_mvcc_watcher_total', 'Watchers on all streams.'),
-  slowWatchers: gauge('etcd_debugging_mvcc_slow_watcher_total', 'Watchers that are behind the store.'),
-  pendingEvents: gauge('etcd_debugging_mvcc_pending_events_total', 'Events that wait in the streams to be sent.'),
-};
+  ],
+  currentRevision: ['gauge', 'etcd_debugging_mvcc_current_revision', 'Revision of the store.'],
+  compactRevision: ['gauge', 'etcd_debugging_mvcc_compact_revision', 'Revision of the last compaction.'],
+  authRevision: ['gauge', 'etcd_debugging_auth_revision', 'Revision of the auth store.'],
+  keys: ['gauge', 'etcd_debugging_mvcc_keys_total', 'Keys in the index.'],
+  sizeBytes: ['gauge', 'etcd_mvcc_db_total_size_in_bytes', 'Size of the store on disk.'],
+  sizeInUseBytes: ['gauge', 'etcd_mvcc_db_total_size_in_use_in_bytes', 'Size of what the store holds on disk.'],
+  openReads: ['gauge', 'etcd_mvcc_db_open_read_transactions', 'Reads of the store in flight.'],
+  watchStreams: ['gauge', 'etcd_debugging_mvcc_watch_stream_total', 'Open watch streams.'],
+  watchers: ['gauge', 'etcd_debugging_mvcc_watcher_total', 'Watchers on all streams.'],
+  // Unsynced watchers and victims.
+  slowWatchers: ['gauge', 'etcd_debugging_mvcc_slow_watcher_total', 'Watchers that are behind the store.'],
+  pendingEvents: ['gauge', 'etcd_debugging_mvcc_pending_events_total', 'Events that wait in the streams to be sent.'],
+} as const;
+
+export type Live = Readonly<Record<keyof typeof LIVE, number | boolean>>;
 
 /** Plain counters: `metrics.counts.puts += 1`. */
-export interface Counts {
-  puts: number;
-  deletes: number;
-  ranges: number;
-  txns: number;
-  putBytes: number;
-  events: number;
-  compactedKeys: number;
-  /** Seconds since 1970; 0 if there was none. */
-  compactionLast: number;
-  walBytes: number;
-  proposalsFailed: number;
-  slowApplies: number;
-  slowReadIndexes: number;
-  readIndexesFailed: number;
-  heartbeatSendFailures: number;
-  clientReceivedBytes: number;
-  clientSentBytes: number;
-  healthSuccesses: number;
-  healthFailures: number;
-  leasesGranted: number;
-  leasesRevoked: number;
-  leasesRenewed: number;
-  leasesExpired: number;
-  promotions: number;
-}
-
-export const COUNTS: Readonly<Record<keyof Counts, Reading>> = {
-  puts: counter('etcd_mvcc_put_total', 'Puts that this member has applied.'),
-  deletes: counter('etcd_mvcc_delete_total', 'Deletes that this member has applied.'),
-  ranges: counter('etcd_mvcc_range_total', 'Ranges that this member has read.'),
-  txns: counter('etcd_mvcc_txn_total', 'Transactions that this member has applied.'),
-  putBytes: gauge('etcd_debugging_mvcc_total_put_size_in_bytes', 'Bytes of keys and values in all puts.'),
-  events: counter('etcd_debugging_mvcc_events_total', 'Events handed to watch streams.'),
-  compactedKeys: counter('etcd_debugging_mvcc_db_compaction_keys_total', 'Revisions of keys removed by compaction.'),
-  compactionLast: gauge('etcd_debugging_mvcc_db_compaction_last', 'Unix time of the last compaction since the start.'),
-  walBytes: gauge('etcd_disk_wal_write_bytes_total', 'Bytes written to the log.'),
-  proposalsFailed: counter('etcd_server_proposals_failed_total', 'Proposals that failed.'),
-  slowApplies: counter('etcd_server_slow_apply_total', 'Entries that took longer to apply than they should.'),
-  slowReadIndexes: counter(
+export const COUNTS = {
+  puts: ['counter', 'etcd_mvcc_put_total', 'Puts that this member has applied.'],
+  deletes: ['counter', 'etcd_mvcc_delete_total', 'Deletes that this member has applied.'],
+  ranges: ['counter', 'etcd_mvcc_range_total', 'Ranges that this member has read.'],
+  txns: ['counter', 'etcd_mvcc_txn_total', 'Transactions that this member has applied.'],
+  putBytes: ['gauge', 'etcd_debugging_mvcc_total_put_size_in_bytes', 'Bytes of keys and values in all puts.'],
+  events: ['counter', 'etcd_debugging_mvcc_events_total', 'Events handed to watch streams.'],
+  compactedKeys: [
+    'counter',
+    'etcd_debugging_mvcc_db_compaction_keys_total',
+    'Revisions of keys removed by compaction.',
+  ],
+  compactionLast: [
+    'gauge',
+    'etcd_debugging_mvcc_db_compaction_last',
+    'Unix time of the last compaction since the start.',
+  ],
+  walBytes: ['gauge', 'etcd_disk_wal_write_bytes_total', 'Bytes written to the log.'],
+  proposalsFailed: ['counter', 'etcd_server_proposals_failed_total', 'Proposals that failed.'],
+  slowApplies: ['counter', 'etcd_server_slow_apply_total', 'Entries that took longer to apply than they should.'],
+  slowReadIndexes: [
+    'counter',
     'etcd_server_slow_read_indexes_total',
     'Linearizable reads that waited too long for their index.',
-  ),
-  readIndexesFailed: counter('etcd_server_read_indexes_failed_total', 'Linearizable reads that got no index.'),
-  heartbeatSendFailures: counter('etcd_server_heartbeat_send_failures_total', 'Heartbeats that a leader sent late.'),
-  clientReceivedBytes: counter('etcd_network_client_grpc_received_bytes_total', 'Bytes received from clients.'),
-  clientSentBytes: counter('etcd_network_client_grpc_sent_bytes_total', 'Bytes sent to clients.'),
-  healthSuccesses: counter('etcd_server_health_success', 'Responses of /health that said healthy.'),
-  healthFailures: counter('etcd_server_health_failures', 'Responses of /health that said unhealthy.'),
-  leasesGranted: counter('etcd_debugging_lease_granted_total', 'Leases granted.'),
-  leasesRevoked: counter('etcd_debugging_lease_revoked_total', 'Leases revoked, at their end or before.'),
-  leasesRenewed: counter('etcd_debugging_lease_renewed_total', 'Renewals of leases by this member as the leader.'),
-  leasesExpired: counter(
+  ],
+  readIndexesFailed: ['counter', 'etcd_server_read_indexes_failed_total', 'Linearizable reads that got no index.'],
+  heartbeatSendFailures: [
+    'counter',
+    'etcd_server_heartbeat_send_failures_total',
+    'Heartbeats that a leader sent late.',
+  ],
+  clientReceivedBytes: ['counter', 'etcd_network_client_grpc_received_bytes_total', 'Bytes received from clients.'],
+  clientSentBytes: ['counter', 'etcd_network_client_grpc_sent_bytes_total', 'Bytes sent to clients.'],
+  healthSuccesses: ['counter', 'etcd_server_health_success', 'Responses of /health that said healthy.'],
+  healthFailures: ['counter', 'etcd_server_health_failures', 'Responses of /health that said unhealthy.'],
+  leasesGranted: ['counter', 'etcd_debugging_lease_granted_total', 'Leases granted.'],
+  leasesRevoked: ['counter', 'etcd_debugging_lease_revoked_total', 'Leases revoked, at their end or before.'],
+  leasesRenewed: ['counter', 'etcd_debugging_lease_renewed_total', 'Renewals of leases by this member as the leader.'],
+  leasesExpired: [
+    'counter',
     'etcd_debugging_server_lease_expired_total',
     'Leases that this member as the leader has ended.',
-  ),
-  promotions: counter(
+  ],
+  promotions: [
+    'counter',
     'etcd_server_learner_promote_successes',
     'Successful learner promotions requested from this member.',
-  ),
-};
+  ],
+} as const;
+
+export type Counts = Record<keyof typeof COUNTS, number>;
 
 const MS_TO_16_S = exponential(0.001, 2, 14);
 

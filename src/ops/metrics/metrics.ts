@@ -9,8 +9,8 @@
  * Labels have few possible values: never a key, a lease or an address, because each value makes a series that stays.
  */
 
-import type { AuthKind } from '../../auth/index.ts';
-import { type Clock, present } from '../../base/index.ts';
+import type { Clock } from '../../base/index.ts';
+import type { MachineRequest } from '../../machine/index.ts';
 import { type MethodKind, type MethodMetrics, registerGrpcMetrics } from './grpc-metrics.ts';
 import { cpuWait, type LoopReadings, watchLoopDelay } from './loop-delay.ts';
 import {
@@ -26,7 +26,7 @@ import {
   type Reading,
 } from './metric-names.ts';
 import { MetricRegistry, type Observe, type Sample } from './metric-registry.ts';
-import { type PeerMetrics, registerPeerMetrics } from './peer-metrics.ts';
+import { type PeerObserver, registerPeerMetrics } from './peer-metrics.ts';
 import { registerProcessMetrics } from './process-metrics.ts';
 
 export interface MetricsOptions {
@@ -47,8 +47,8 @@ export interface MetricsOptions {
   readonly clock: Clock;
   /** The readings of this thread. By default from Node and the system. */
   readonly loop?: LoopReadings;
-  /** Called once for each scrape. May also return counts that another part keeps; they replace those here. */
-  readonly live: () => Live & Partial<Counts>;
+  /** Called once for each scrape. A missing value is 0. Counts that another part keeps replace those here. */
+  readonly live: () => Partial<Live & Counts>;
   readonly alarms: () => readonly { readonly memberId: bigint; readonly type: 'nospace' | 'corrupt' }[];
   readonly disks: () => readonly {
     readonly part: string;
@@ -67,19 +67,6 @@ export interface MetricsOptions {
   readonly more?: readonly (Reading & { readonly read: () => number })[] | undefined;
 }
 
-export type ApplyOperation =
-  | 'Put'
-  | 'DeleteRange'
-  | 'Txn'
-  | 'Compaction'
-  | 'Alarm'
-  | 'Configuration'
-  | 'ClusterMemberAttrSet'
-  | 'MemberUpdate'
-  | 'LeaseGrant'
-  | 'LeaseRevoke'
-  | 'LeaseCheckpoint'
-  | Capitalize<AuthKind>;
 export type RequestType = 'range' | 'put' | 'deleteRange' | 'txn' | 'compaction';
 
 /** Clients' streams, by their names in etcd_network_server_stream_failures_total. */
@@ -91,10 +78,10 @@ export interface Metrics {
   /** Each adds a measurement, in the unit at the end of its name. */
   readonly observe: Readonly<Record<Measurement, Observe>>;
   /** Fed by the transport between members. */
-  readonly peers: PeerMetrics;
+  readonly peers: PeerObserver;
   /** The numbers of one of `methods`, for the server to keep. Undefined for an unknown method. */
   readonly method: (name: string) => MethodMetrics | undefined;
-  readonly applied: (operation: ApplyOperation, seconds: number, success: boolean) => void;
+  readonly applied: (kind: MachineRequest['kind'], seconds: number, success: boolean) => void;
   readonly rangeEnded: (seconds: number, success: boolean) => void;
   readonly requestEnded: (type: RequestType, seconds: number, success: boolean) => void;
   /** A stream was ended because of an invalid message. */
@@ -128,7 +115,7 @@ export function createMetrics(options: MetricsOptions): Metrics {
   const refresh = registerReadings(registry, options, counts);
   const observe = registerDistributions(registry);
   const applies = registry.histograms(LABELLED.apply, ['version', 'op', 'success'], LABELLED.apply.buckets);
-  const apply = byOutcome((operation, success) => applies('v3', operation, success));
+  const apply = byOutcome((kind, success) => applies('v3', operationOf(kind), success));
   const ranges = registry.histograms(LABELLED.range, ['success'], LABELLED.range.buckets);
   const range = byOutcome((_, success) => ranges(success));
   const request = byOutcome(registry.histograms(LABELLED.request, ['type', 'success'], LABELLED.request.buckets));
@@ -145,7 +132,7 @@ export function createMetrics(options: MetricsOptions): Metrics {
     peers,
     ...registerTables(registry, counts),
     method: (name) => methods.get(name),
-    applied: (operation, seconds, success) => apply(operation, success)(seconds),
+    applied: (kind, seconds, success) => apply(kind, success)(seconds),
     rangeEnded: (seconds, success) => range('', success)(seconds),
     requestEnded: (type, seconds, success) => request(type, success)(seconds),
     watchResponsesSent: (seconds, responses, events) => {
@@ -168,6 +155,10 @@ export function createMetrics(options: MetricsOptions): Metrics {
     close: () => stopLoop?.(),
   };
 }
+
+/** etcd's name for a kind of request. */
+const operationOf = (kind: string): string =>
+  kind === 'memberAttributes' ? 'ClusterMemberAttrSet' : kind.charAt(0).toUpperCase() + kind.slice(1);
 
 const TABLES = {
   client: { name: 'etcd_server_client_requests_total', help: 'Calls by the version that the client says it speaks.' },
@@ -244,9 +235,9 @@ function registerTables(
 /** Registers the numbers that are read at a scrape. Returns the function that reads them, all at the same moment. */
 function registerReadings(registry: MetricRegistry, options: MetricsOptions, counts: Counts): () => void {
   const { identity, alarms, disks } = options;
-  let readings: (Live & Counts) | undefined;
-  for (const [field, { type, ...family }] of Object.entries({ ...LIVE, ...COUNTS })) {
-    registry.reading(type, family, () => Number(present(readings, 'readings')[field as keyof (Live & Counts)]));
+  let readings: Readonly<Record<string, number | boolean>> = {};
+  for (const [field, [type, name, help]] of Object.entries({ ...LIVE, ...COUNTS })) {
+    registry.reading(type, { name, help }, () => Number(readings[field] ?? 0));
   }
   const { id, version, runtime, cluster } = TABLES;
   registry.readings('gauge', id, ['server_id'], () => [[[identity.memberId.toString(16)], 1]]);

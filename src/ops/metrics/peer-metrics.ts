@@ -20,28 +20,32 @@ class ByPeer {
   }
 }
 
-/** Fed by the transport (peer/observer.ts). */
-export interface PeerMetrics {
+/** Events of the transport between members. Implementations must be quick. */
+export interface PeerObserver {
+  /** A peer was added or removed. */
   known(peer: string): void;
   forgotten(peer: string): void;
+  /** The stream to the peer is open, and the peer has responded. */
   active(peer: string): void;
+  /** An open stream has broken. */
   disconnected(peer: string): void;
+  /** From sending a frame to its acknowledgement. */
   roundTrip(to: string, seconds: number): void;
   sent(to: string, bytes: number): void;
   received(from: string, bytes: number): void;
+  /** Messages were dropped. */
   sendFailed(to: string, messages: number): void;
+  /** A stream from the peer was ended because of an invalid message. */
   receiveFailed(from: string): void;
+  /** Each snapshot that has started ends once. */
   snapshotSendStarted(to: string): void;
   snapshotSendEnded(to: string, ok: boolean, seconds: number): void;
   snapshotReceiveStarted(from: string): void;
   snapshotReceiveEnded(from: string, ok: boolean, seconds: number): void;
 }
 
-type LinkMetrics = Omit<PeerMetrics, keyof SnapshotMetrics>;
-type SnapshotMetrics = Pick<
-  PeerMetrics,
-  'snapshotSendStarted' | 'snapshotSendEnded' | 'snapshotReceiveStarted' | 'snapshotReceiveEnded'
->;
+type LinkMetrics = Omit<PeerObserver, keyof SnapshotMetrics>;
+type SnapshotMetrics = Pick<PeerObserver, keyof PeerObserver & `snapshot${string}`>;
 
 /** Creates the metrics. Their names all begin with etcd_network_. */
 class PeerFamilies {
@@ -80,7 +84,7 @@ class PeerFamilies {
 }
 
 /** `local` returns this member's id in hexadecimal. */
-export function registerPeerMetrics(registry: MetricRegistry, local: () => string): PeerMetrics {
+export function registerPeerMetrics(registry: MetricRegistry, local: () => string): PeerObserver {
   const families = new PeerFamilies(registry);
   return { ...linkMetrics(families, local), ...snapshotMetrics(families) };
 }

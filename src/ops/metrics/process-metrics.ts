@@ -9,39 +9,23 @@ import { getHeapStatistics } from 'node:v8';
 import type { MetricRegistry } from './metric-registry.ts';
 
 export function registerProcessMetrics(registry: MetricRegistry): void {
-  const startedSeconds = performance.timeOrigin / 1000;
+  const gauge = (name: string, help: string, read: () => number | Promise<number>): void =>
+    registry.reading('gauge', { name, help }, read);
   registry.reading('counter', { name: 'process_cpu_seconds_total', help: 'CPU time used by the process.' }, () => {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1e6;
   });
-  registry.reading('gauge', { name: 'process_max_fds', help: 'Limit of open file descriptors.' }, descriptorLimit);
-  registry.reading('gauge', { name: 'process_open_fds', help: 'Open file descriptors.' }, descriptorsOpen);
-  registry.reading('gauge', { name: 'process_resident_memory_bytes', help: 'Memory of the process in RAM.' }, () =>
-    process.memoryUsage.rss(),
-  );
+  gauge('process_max_fds', 'Limit of open file descriptors.', descriptorLimit);
+  gauge('process_open_fds', 'Open file descriptors.', descriptorsOpen);
+  gauge('process_resident_memory_bytes', 'Memory of the process in RAM.', () => process.memoryUsage.rss());
   const used = 'Used bytes of the JavaScript heap. The key index is outside of it.';
-  registry.reading(
-    'gauge',
-    { name: 'nodejs_heap_size_used_bytes', help: used },
-    () => getHeapStatistics().used_heap_size,
-  );
-  registry.reading(
-    'gauge',
-    { name: 'nodejs_heap_size_limit_bytes', help: 'Limit of the JavaScript heap. Beyond it the process aborts.' },
-    () => getHeapStatistics().heap_size_limit,
-  );
-  registry.reading(
-    'gauge',
-    { name: 'process_start_time_seconds', help: 'Unix time of the start.' },
-    () => startedSeconds,
-  );
-  registry.reading(
-    'gauge',
-    { name: 'process_virtual_memory_bytes', help: 'Address space of the process.' },
-    virtualBytes,
-  );
-  registry.reading('gauge', { name: 'os_fd_limit', help: 'Limit of open file descriptors.' }, descriptorLimit);
-  registry.reading('gauge', { name: 'os_fd_used', help: 'Open file descriptors.' }, descriptorsOpen);
+  gauge('nodejs_heap_size_used_bytes', used, () => getHeapStatistics().used_heap_size);
+  const limit = 'Limit of the JavaScript heap. Beyond it the process aborts.';
+  gauge('nodejs_heap_size_limit_bytes', limit, () => getHeapStatistics().heap_size_limit);
+  gauge('process_start_time_seconds', 'Unix time of the start.', () => performance.timeOrigin / 1000);
+  gauge('process_virtual_memory_bytes', 'Address space of the process.', virtualBytes);
+  gauge('os_fd_limit', 'Limit of open file descriptors.', descriptorLimit);
+  gauge('os_fd_used', 'Open file descriptors.', descriptorsOpen);
 }
 
 /** The size of the directory is their number since Linux 6.2. Listing ten thousand takes 20 ms, so a thread does it. */

@@ -13,7 +13,7 @@
 
 import { type Clock, EMPTY_BYTES, ERRORS, type ErrorCode } from '../../base/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
-import { GUARD_TABLE } from '../../rpc/index.ts';
+import { METHOD_TABLE } from '../../rpc/index.ts';
 import { type CallContext, CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
 import { callUnary, decodeResponse, isUnavailable, type UpstreamConnection } from '../upstream/connection.ts';
 
@@ -44,7 +44,7 @@ export class CallerIdentity {
   metadataOf(call: CallContext): CallMetadata {
     const { metadata } = call;
     // Authenticate needs no token, and etcd 3.4 rejects an invalid one even there.
-    if (!this.#showsCertificate || this.tokenOf(call) !== '' || GUARD_TABLE.get(call.method) === 'open')
+    if (!this.#showsCertificate || this.tokenOf(call) !== '' || METHOD_TABLE.get(call.method)?.rule === 'open')
       return metadata;
     return metadata.size === 0 ? this.nobody : new Map([...metadata, ...this.nobody]);
   }

@@ -18,7 +18,16 @@
  * - If the time slice for requests is over, each stream waits with one request, and is paused meanwhile.
  */
 
-import { type Bytes, ERRORS, type ErrorCode, rangeOf, STEP_BYTES, STEP_ITEMS, Status } from '../../base/index.ts';
+import {
+  type Bytes,
+  ERRORS,
+  type ErrorCode,
+  rangeOf,
+  STEP_BYTES,
+  STEP_ITEMS,
+  Status,
+  statusName,
+} from '../../base/index.ts';
 import {
   decodeWatchRequest,
   type EncodedMessage,
@@ -64,19 +73,10 @@ const REJECTIONS: Readonly<Record<WatchRejection, string>> = {
 
 const NO_SUCH_WATCHER = 'mvcc: watcher does not exist';
 
-/**
- * The codes as gRPC's Go library writes them: a rejection by auth contains the whole error as that library prints it.
- */
-const GO_CODES: Readonly<Partial<Record<Status, string>>> = {
-  [Status.permissionDenied]: 'PermissionDenied',
-  [Status.unauthenticated]: 'Unauthenticated',
-  [Status.invalidArgument]: 'InvalidArgument',
-};
-
-/** The reason in the response to a watch that auth forbids. */
+/** The reason in the response to a watch that auth forbids: the whole error, as gRPC's Go library prints it. */
 function rejectionOf(code: ErrorCode): string {
   const { status, text } = ERRORS[code];
-  return `rpc error: code = ${GO_CODES[status] ?? 'Unknown'} desc = ${text}`;
+  return `rpc error: code = ${statusName(status)} desc = ${text}`;
 }
 
 /** Reasons not to read the stream, as bits. */

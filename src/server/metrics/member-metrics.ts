@@ -1,10 +1,8 @@
 /** Connects the parts of a member to its metrics. A part either reports events or is read at a scrape. */
 
 import { CLUSTER_VERSION, type Clock, type Logger, SERVER_VERSION, Status } from '../../base/index.ts';
-import type { MachineRequest } from '../../machine/index.ts';
 import type { BootedNode, NodeIdentity, NodeObserver } from '../../node/index.ts';
 import {
-  type ApplyOperation,
   createMetrics,
   type Metrics,
   type MetricsOptions,
@@ -15,7 +13,7 @@ import {
 import { METHOD_TABLE, type SentObserver } from '../../rpc/index.ts';
 import type { BackendOptions, WalOptions } from '../../storage/index.ts';
 import type { CallObserver } from '../../wire/index.ts';
-import { NOTHING_YET, storeGauges } from './store-gauges.ts';
+import { storeGauges } from './store-gauges.ts';
 
 /** The sources that are read at each scrape. */
 export type MetricsSource = Pick<MetricsOptions, 'live' | 'alarms' | 'disks' | 'repairs'> & {
@@ -35,31 +33,8 @@ export interface MemberMetrics {
   close(): void;
 }
 
-const OPERATIONS: Readonly<Record<MachineRequest['kind'], ApplyOperation>> = {
-  put: 'Put',
-  deleteRange: 'DeleteRange',
-  txn: 'Txn',
-  compaction: 'Compaction',
-  alarm: 'Alarm',
-  configuration: 'Configuration',
-  memberAttributes: 'ClusterMemberAttrSet',
-  memberUpdate: 'MemberUpdate',
-  leaseGrant: 'LeaseGrant',
-  leaseRevoke: 'LeaseRevoke',
-  leaseCheckpoint: 'LeaseCheckpoint',
-  authEnable: 'AuthEnable',
-  authDisable: 'AuthDisable',
-  authenticate: 'Authenticate',
-  authUserAdd: 'AuthUserAdd',
-  authUserDelete: 'AuthUserDelete',
-  authUserChangePassword: 'AuthUserChangePassword',
-  authUserGrantRole: 'AuthUserGrantRole',
-  authUserRevokeRole: 'AuthUserRevokeRole',
-  authRoleAdd: 'AuthRoleAdd',
-  authRoleDelete: 'AuthRoleDelete',
-  authRoleGrantPermission: 'AuthRoleGrantPermission',
-  authRoleRevokePermission: 'AuthRoleRevokePermission',
-};
+/** An auth store that was never changed is at revision 1. */
+const INITIAL = { authRevision: 1 };
 
 /** Slow requests that are logged in a second. */
 const SLOW_PER_SECOND_MAX = 10;
@@ -110,7 +85,7 @@ export function memberMetrics(options: MemberMetricsOptions): MemberMetrics {
     methods: METHOD_TABLE,
     extensive,
     clock,
-    live: () => source?.live() ?? NOTHING_YET,
+    live: () => ({ ...INITIAL, ...source?.live() }),
     alarms: () => source?.alarms() ?? [],
     disks: () => source?.disks() ?? [],
     repairs: () => source?.repairs?.(),
@@ -121,7 +96,7 @@ export function memberMetrics(options: MemberMetricsOptions): MemberMetrics {
     metrics,
     nodeObserver: {
       applied: (request, seconds, ok) => {
-        metrics.applied(OPERATIONS[request.kind], seconds, ok);
+        metrics.applied(request.kind, seconds, ok);
         if (request.kind === 'leaseGrant' && ok) {
           metrics.counts.leasesGranted++;
           metrics.observe.leaseTtlSeconds(request.ttl);

@@ -5,13 +5,8 @@ import { CLUSTER_VERSION, type Clock, type Logger, SERVER_VERSION, SeededPrng } 
 import { raftId } from '../../codec/index.ts';
 import type { ServerConfig } from '../../config/index.ts';
 import type { PeerEndpoint, PeerNetwork } from '../../node/index.ts';
-import {
-  GrpcPeers,
-  PEER_REQUEST_BYTES_MAX,
-  type PeerObserver,
-  peerMethods,
-  REQUESTS_IN_FLIGHT_MAX,
-} from '../../peer/index.ts';
+import type { PeerObserver } from '../../ops/index.ts';
+import { GrpcPeers, PEER_REQUEST_BYTES_MAX, peerMethods, REQUESTS_IN_FLIGHT_MAX } from '../../peer/index.ts';
 import { ClientPort, getOnly, type Method, unobserved } from '../../wire/index.ts';
 import { listenAll } from './listen.ts';
 import type { MemberTls } from './member-tls.ts';

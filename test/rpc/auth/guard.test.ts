@@ -9,7 +9,6 @@ import { guard } from '../../../src/rpc/auth/guard.ts';
 import { PASSWORDS_WAITING_MAX } from '../../../src/rpc/auth/passwords.ts';
 import {
   Callers,
-  GUARD_TABLE,
   METHOD_TABLE,
   memberWatchAccess,
   type Passwords,
@@ -175,23 +174,24 @@ async function outcome(method: Method, request: Uint8Array, context: CallContext
   return ended?.message;
 }
 
-test('every method has a rule, and every rule a method', () => {
-  expect([...GUARD_TABLE.keys()].sort()).toEqual([...METHOD_TABLE.keys()].sort());
-  const dependent = [...GUARD_TABLE].filter(([, rule]) => rule === 'request').map(([name]) => name);
+test('every method whose rule depends on the request is tried', () => {
+  const dependent = [...METHOD_TABLE].filter(([, { rule }]) => rule === 'request').map(([name]) => name);
   const tried = new Set([...Object.keys(REQUESTS), '/etcdserverpb.Watch/Watch', '/etcdserverpb.Lease/LeaseGrant']);
   expect(new Set(dependent)).toEqual(tried);
 });
 
 test('only the expected methods are open to everybody', () => {
   const having = (wanted: string): readonly string[] =>
-    [...GUARD_TABLE].filter(([, rule]) => rule === wanted).map(([name]) => name);
+    [...METHOD_TABLE].filter(([, { rule }]) => rule === wanted).map(([name]) => name);
   expect(new Set(having('open'))).toEqual(new Set([...OPEN, ...PROBES]));
   expect(new Set(having('user'))).toEqual(new Set(FOR_USERS));
 });
 
 /** server-watch-stream.test.ts covers rejections of a watch. Every user may grant leases. */
 const ELSEWHERE = new Set(['/etcdserverpb.Watch/Watch', '/grpc.health.v1.Health/Watch']);
-const tried = [...GUARD_TABLE].filter(([name]) => !ELSEWHERE.has(name));
+const tried = Array.from(METHOD_TABLE, ([name, { rule }]) => [name, rule] as const).filter(
+  ([name]) => !ELSEWHERE.has(name),
+);
 
 test.each(tried)('%s: %s', async (name, rule) => {
   if (rule === 'open') {

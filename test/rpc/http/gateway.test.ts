@@ -2,12 +2,12 @@ import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { bytesOf } from '../../../src/base/index.ts';
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
+import { GATEWAY_PATHS } from '../../../src/rpc/http/gateway/gateway.ts';
 import { JsonChunks } from '../../../src/rpc/http/gateway/json-chunks.ts';
 import { requestOf } from '../../../src/rpc/http/gateway/json-request.ts';
 import { jsonOf } from '../../../src/rpc/http/gateway/json-response.ts';
 import { JsonError } from '../../../src/rpc/http/gateway/json-text.ts';
 import { JsonValues } from '../../../src/rpc/http/gateway/json-values.ts';
-import { GATEWAY_PATHS } from '../../../src/rpc/http/gateway/paths.ts';
 import { Shapes } from '../../../src/rpc/http/gateway/shape.ts';
 import { METHOD_TABLE } from '../../../src/rpc/index.ts';
 
@@ -21,13 +21,12 @@ const asRange = (text: string): object =>
 
 test("the paths are those of etcd's gateway", () => {
   for (const [path, name] of GATEWAY_PATHS) {
-    expect(METHOD_TABLE.has(name), path).toBe(true);
-    expect(shapes.method(name).response.fields.length, name).toBeGreaterThan(0);
+    expect(shapes.method(name).response.fields.length, path).toBeGreaterThan(0);
   }
   const missing = [...METHOD_TABLE.keys()].filter((name) => ![...GATEWAY_PATHS.values()].includes(name));
   expect(missing).toEqual([
-    '/grpc.health.v1.Health/Check',
     '/etcdserverpb.KV/RangeStream',
+    '/grpc.health.v1.Health/Check',
     '/grpc.health.v1.Health/Watch',
   ]);
 });

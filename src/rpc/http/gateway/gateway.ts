@@ -24,12 +24,12 @@ import {
   STOPPED,
   timeoutMsOf,
 } from '../../../wire/index.ts';
+import { METHOD_TABLE } from '../../method-table.ts';
 import { GatewayCall } from './gateway-call.ts';
 import { errorBody, httpStatusOf } from './http-status.ts';
 import { requestOf } from './json-request.ts';
 import { JsonError } from './json-text.ts';
 import { JsonValues } from './json-values.ts';
-import { GATEWAY_PATHS, isGatewayPath } from './paths.ts';
 import { type MethodShape, Shapes } from './shape.ts';
 
 export interface GatewayOptions {
@@ -47,6 +47,16 @@ export interface GatewayOptions {
  */
 const OUTLIVES_BODY: ReadonlySet<string> = new Set(['/etcdserverpb.Watch/Watch']);
 
+/** The second prefix is that of etcd 3.3. */
+const PREFIXES = ['/v3/', '/v3beta/'];
+
+/** The full name of the method by path. */
+export const GATEWAY_PATHS: ReadonlyMap<string, string> = new Map(
+  [...METHOD_TABLE].flatMap(([name, { paths }]) =>
+    PREFIXES.flatMap((prefix) => paths.map((path) => [prefix + path, name] as const)),
+  ),
+);
+
 /** The handlers by path. */
 export function gatewayExchanges(options: GatewayOptions): ReadonlyMap<string, ExchangeHandler> {
   const shapes = new Shapes();
@@ -63,7 +73,7 @@ export function gatewayExchanges(options: GatewayOptions): ReadonlyMap<string, E
 
 /** The response to an unknown path, or to a known one without POST. Undefined if the path is not the gateway's. */
 export function gatewayMissing(path: string): HttpResponse | undefined {
-  if (!isGatewayPath(path)) return undefined;
+  if (!PREFIXES.some((prefix) => path.startsWith(prefix))) return undefined;
   const isKnown = GATEWAY_PATHS.has(path);
   const status: CallStatus = isKnown
     ? { code: Status.unimplemented, message: 'Method Not Allowed' }

@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { type Bytes, present } from '../../../base/index.ts';
 import * as gen from '../../../gen/etcd.js';
-import { DESCRIPTOR } from '../../descriptor.ts';
+import { DESCRIPTOR } from '../../method-table.ts';
 
 export interface Field {
   readonly name: string;
