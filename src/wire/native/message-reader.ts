@@ -13,7 +13,8 @@ import type { CallStatus } from '../port.ts';
 import { readUint32 } from './frame.ts';
 import { PREFIX_BYTES } from './send-queue.ts';
 
-const COLLECTED_BYTES_MIN = 1024;
+/** The buffer has at most this many times the bytes received. So a message of 128 kB in full frames is copied once. */
+const GROWTH = 8;
 
 export interface ReadMessage {
   readonly bytes: Bytes;
@@ -47,6 +48,11 @@ export class MessageReader {
   /** Bytes that wait for the rest of their message. */
   get waitingBytes(): number {
     return this.#collectedBytes;
+  }
+
+  /** The memory that holds them. */
+  get allocatedBytes(): number {
+    return this.#collected.length;
   }
 
   /** Adds input. Take all messages with next() first. */
@@ -91,16 +97,16 @@ export class MessageReader {
         };
       }
     }
-    if (there > 0) this.#collect(there);
+    if (there > 0) this.#collect(PREFIX_BYTES + (there < PREFIX_BYTES ? 0 : readUint32(this.#input, from + 1)));
     return undefined;
   }
 
   #nextCollected(): ReadMessage | number | undefined {
-    if (this.#collectedBytes < PREFIX_BYTES) this.#collect(PREFIX_BYTES - this.#collectedBytes);
+    if (this.#collectedBytes < PREFIX_BYTES) this.#collect(PREFIX_BYTES);
     if (this.#collectedBytes < PREFIX_BYTES) return undefined;
     const length = readUint32(this.#collected, 1);
     if (length > this.#bytesMax) return length;
-    this.#collect(PREFIX_BYTES + length - this.#collectedBytes);
+    this.#collect(PREFIX_BYTES + length);
     if (this.#collectedBytes < PREFIX_BYTES + length) return undefined;
     const bytes = this.#collected.subarray(PREFIX_BYTES, PREFIX_BYTES + length);
     const isCompressed = this.#collected[0] === 1;
@@ -109,14 +115,12 @@ export class MessageReader {
     return { bytes, isCompressed };
   }
 
-  /** Moves at most `bytes` of the input to the collected part. */
-  #collect(bytes: number): void {
-    const moved = Math.min(bytes, this.#input.length - this.#at);
+  /** Moves input to the collected part, until that has `total` bytes. */
+  #collect(total: number): void {
+    const moved = Math.min(total - this.#collectedBytes, this.#input.length - this.#at);
     const needed = this.#collectedBytes + moved;
     if (needed > this.#collected.length) {
-      const grown = Buffer.allocUnsafe(
-        Math.max(needed, Math.min(this.#collected.length * 2, this.#bytesMax + PREFIX_BYTES), COLLECTED_BYTES_MIN),
-      );
+      const grown = Buffer.allocUnsafe(Math.min(total, GROWTH * needed));
       this.#collected.copy(grown, 0, 0, this.#collectedBytes);
       this.#collected = grown;
     }

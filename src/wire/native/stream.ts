@@ -215,7 +215,7 @@ export class Stream implements CallStream, Sender {
 
   /** Reports to the connection how many received bytes are buffered here. */
   #account(): void {
-    const kept = this.#heldBytes + (this.#held?.length ?? 0) * HELD_COST_BYTES + (this.#reader?.waitingBytes ?? 0);
+    const kept = this.#heldBytes + (this.#held?.length ?? 0) * HELD_COST_BYTES + (this.#reader?.allocatedBytes ?? 0);
     if (kept === this.#kept) return;
     const isFine = this.#host.keep(kept - this.#kept);
     this.#kept = kept;

@@ -50,7 +50,17 @@ test('an announced length takes no memory', () => {
   const reader = new MessageReader(2 ** 30);
   reader.give(Buffer.of(0, 0x3f, 0, 0, 0, 1, 2, 3));
   expect(reader.next()).toBeUndefined();
-  expect(reader.waitingBytes).toBe(8);
+  expect([reader.waitingBytes, reader.allocatedBytes]).toEqual([8, 64]);
+});
+
+test('a message in several full frames is collected in one buffer of its size', () => {
+  const whole = grpcMessage(Buffer.alloc(100_000, 7));
+  const reader = new MessageReader(2 ** 20);
+  reader.give(whole.subarray(0, 16_384));
+  expect(reader.next()).toBeUndefined();
+  expect(reader.allocatedBytes).toBe(whole.length);
+  reader.give(whole.subarray(16_384));
+  expect(reader.next()).toEqual({ bytes: whole.subarray(5), isCompressed: false });
 });
 
 test('a message in one chunk is recognized', () => {
