@@ -82,6 +82,8 @@ class Generation {
   at = 0;
   /** The last batch with records of this generation. It must be written before they are dropped. */
   batch = 0;
+  /** The lowest revision here. A search for an older record does not touch the table, which is a CPU cache miss. */
+  #mainMin = Number.POSITIVE_INFINITY;
 
   /** `slots` is a power of two. */
   constructor(slots: number) {
@@ -96,6 +98,7 @@ class Generation {
 
   /** The record's slab, and its offset in `at`; undefined if it is not here. */
   find(hash: number, main: number, sub: number): Slab | undefined {
+    if (main < this.#mainMin) return undefined;
     const slot = this.#slotOf(hash, main, sub);
     if (this.#tags[slot] === FREE) return undefined;
     const at = this.#slots[slot] as number;
@@ -106,6 +109,7 @@ class Generation {
   /** Allocates a record. Returns its slab, and its offset in `at`. */
   add(hash: number, main: number, sub: number, length: number): Slab {
     if (this.isFull) this.#grow();
+    this.#mainMin = Math.min(this.#mainMin, main);
     const entryBytes = entryBytesOf(length);
     const index = this.#slabFor(entryBytes);
     const slab = this.#slabs[index] as Slab;
