@@ -7,7 +7,7 @@
  * A reference to one of them keeps the whole slab.
  */
 
-import { type Bytes, copyBytes } from './key.ts';
+import type { Bytes } from './key.ts';
 
 export const SLAB_BYTES: number = 16 * 1024;
 
@@ -29,9 +29,9 @@ export class Slab {
     return new Uint8Array(this.#memory, this.#used - bytes, bytes);
   }
 
-  copy(bytes: Bytes, from: number): Bytes {
-    const copy = this.cut(bytes.length - from);
-    copyBytes(bytes, from, bytes.length, copy, 0);
+  copy(bytes: Bytes): Bytes {
+    const copy = this.cut(bytes.length);
+    copy.set(bytes);
     return copy;
   }
 }

@@ -282,7 +282,7 @@ function readEntry(reader: ProtoReader): Entry {
     else if (reader.field === 2) term = reader.number();
     else if (reader.field === 3) index = reader.number();
     // Copied, because the log keeps entries and must not keep the whole received frame.
-    else if (reader.field === 4) data = entryMemory.copy(reader.bytes(), 0);
+    else if (reader.field === 4) data = entryMemory.copy(reader.bytes());
     else reader.skip();
   }
   const known = ENTRY_TYPES[type];
@@ -316,7 +316,7 @@ function readProposal(bytes: Bytes): RaftProposal {
   let change: ConfigurationChange | undefined;
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
-    if (reader.field === 1) data = entryMemory.copy(reader.bytes(), 0);
+    if (reader.field === 1) data = entryMemory.copy(reader.bytes());
     else if (reader.field === 2) change = readChange(reader.bytes());
     else reader.skip();
   }

@@ -64,6 +64,23 @@ export function backendSuite(name: string, make: () => Promise<BackendUnderTest>
     await backend.close();
   });
 
+  withBackend('a scan frees each large record at its next read, and no record of another read', async (open) => {
+    const value = (main: number): Bytes => new Uint8Array(5000).fill(main);
+    const first = await open();
+    for (const main of [2, 3, 4]) first.putRecord(main, 0, false, value(main));
+    first.putStoreMark({ ...MARK, currentRevision: 4 });
+    first.commit({ index: 1, term: 1 });
+    await first.close();
+    const backend = await open();
+    const kept = backend.getRecord(2, 0);
+    const passed = backend.getRecord(3, 0, true);
+    expect(isSame(passed, value(3))).toBe(true);
+    expect(isSame(backend.getRecord(4, 0, true), value(4))).toBe(true);
+    expect(passed?.length).toBe('transfer' in ArrayBuffer.prototype ? 0 : 5000);
+    expect(isSame(kept, value(2))).toBe(true);
+    await backend.close();
+  });
+
   withBackend('a read sees every write before it, written or not, committed or not', async (open) => {
     const backend = await open();
     backend.putRecord(2, 0, false, bytes('a'));

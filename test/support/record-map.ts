@@ -6,13 +6,18 @@ import type { Backend, ScannedRecord, StoreMark } from '../../src/mvcc/index.ts'
 export class RecordMap implements Backend {
   mark: StoreMark = { currentRevision: 1, compactRevision: -1, finishedCompactRevision: -1 };
   readonly #records = new Map<string, ScannedRecord>();
+  #passing: Bytes | undefined;
 
   get size(): number {
     return this.#records.size;
   }
 
-  getRecord(main: number, sub: number): Bytes | undefined {
-    return this.#records.get(`${main}.${sub}`)?.keyValue;
+  /** Overwrites the record of a scan at the next call, so that a caller who keeps it fails. */
+  getRecord(main: number, sub: number, isPassing = false): Bytes | undefined {
+    this.#passing?.fill(0xff);
+    const keyValue = this.#records.get(`${main}.${sub}`)?.keyValue;
+    this.#passing = isPassing && keyValue !== undefined ? new Uint8Array(keyValue) : undefined;
+    return this.#passing ?? keyValue;
   }
 
   putRecord(main: number, sub: number, tombstone: boolean, keyValue: Bytes): void {

@@ -71,7 +71,7 @@ function isUnbegun({ backend, hardState, metadata, snapshotMark }: DataDirectory
 
 /** The entry with a copy of its data, which was a view of a whole file. */
 function kept(entry: WalEntry): RaftEntry {
-  return raftEntry({ ...entry, data: entryMemory.copy(entry.data, 0) });
+  return raftEntry({ ...entry, data: entryMemory.copy(entry.data) });
 }
 
 /** Makes the log begin behind the snapshot that is installed. */

@@ -87,6 +87,18 @@ export interface Tables {
   remove(path: string): Promise<void>;
 }
 
+/** Smaller values are not worth the call. */
+const FREED_BYTES_MIN = 2048;
+
+/**
+ * Frees a value from a table now, so that the next one gets the same memory. The garbage collector frees values in
+ * bulk, the allocator returns their pages to the system, and faulting new ones in takes a third of a scan's time. Node
+ * 20 has no ArrayBuffer.prototype.transfer.
+ */
+export function free(value: Bytes): void {
+  if (value.length >= FREED_BYTES_MIN) (value.buffer as { transfer?: (length: number) => unknown }).transfer?.(0);
+}
+
 /**
  * Implements `scan`. `read` returns the first rows from a key on, and none at the end. It reads one chunk ahead, so
  * LevelDB works in its thread while the caller processes the rows.

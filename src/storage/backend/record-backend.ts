@@ -7,7 +7,7 @@
  * Long reads use a snapshot (state-snapshot.ts). While one is open, no record is deleted.
  */
 
-import { assert, type Bytes, Slab } from '../../base/index.ts';
+import { assert, type Bytes, EMPTY_BYTES } from '../../base/index.ts';
 import type { StoreMark } from '../../mvcc/index.ts';
 import {
   type AppliedPosition,
@@ -21,7 +21,7 @@ import {
 } from './backend.ts';
 import { BatchWriter } from './batch-writer.ts';
 import { DeletedSpace, type KeyRange } from './deleted-space.ts';
-import type { OrderedTable } from './ordered-table.ts';
+import { free, type OrderedTable } from './ordered-table.ts';
 import { RecordBytesBound } from './record-bytes-bound.ts';
 import { CACHE_BYTES, RecordCache } from './record-cache.ts';
 import {
@@ -60,8 +60,8 @@ export class RecordBackend implements DurableBackend {
   readonly #table: OrderedTable;
   readonly #options: BackendOptions;
   readonly #cache: RecordCache;
-  /** Records that the cache does not keep. As Buffers they would cost the garbage collector more than the copies. */
-  readonly #passing = new Slab();
+  /** The last record that a scan has read from the table. The next one frees it. */
+  #passing: Bytes = EMPTY_BYTES;
   readonly #writer: BatchWriter;
   /** The summary's parts: the mark after the last change, and the position of the last commit. */
   #mark: StoreMark;
@@ -135,8 +135,11 @@ export class RecordBackend implements DurableBackend {
         new BackendCorruptError(this.#table.path, `record (${main}, ${sub}) is not as it was written`),
       );
     }
-    if (value.length > COPIED_BYTES_MAX) return keyValueOf(value);
-    return isPassing ? this.#passing.copy(value, RECORD_HEAD_BYTES) : this.#cache.putRead(main, sub, value);
+    if (isPassing) {
+      free(this.#passing);
+      this.#passing = value;
+    }
+    return isPassing || value.length > COPIED_BYTES_MAX ? keyValueOf(value) : this.#cache.putRead(main, sub, value);
   }
 
   putRecord(main: number, sub: number, tombstone: boolean, keyValue: Bytes): void {

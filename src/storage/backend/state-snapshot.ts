@@ -12,7 +12,7 @@
 import type { Bytes } from '../../base/index.ts';
 import type { StoreMark } from '../../mvcc/index.ts';
 import { BackendCorruptError } from './backend-error.ts';
-import type { OrderedTable, RowScanner, TableShare, TableView } from './ordered-table.ts';
+import { free, type OrderedTable, type RowScanner, type TableShare, type TableView } from './ordered-table.ts';
 import {
   decodeChecked,
   isRecordValue,
@@ -172,18 +172,6 @@ export class StateSnapshot implements RecordSource {
   close(): void {
     this.#closing.abort(new Error('the snapshot has been closed'));
   }
-}
-
-/** Smaller values are not worth the call. */
-const FREED_BYTES_MIN = 2048;
-
-/**
- * Frees a scanned value now, so that the next one gets the same memory. The garbage collector frees values in bulk, the
- * allocator returns their pages to the system, and faulting new ones in takes a third of a scan's time. Node 20 has no
- * ArrayBuffer.prototype.transfer.
- */
-function free({ buffer, length }: Bytes): void {
-  if (length >= FREED_BYTES_MIN) (buffer as { transfer?: (length: number) => unknown }).transfer?.(0);
 }
 
 /** Copies all states and items. Rejects with BackendCorruptError. */
