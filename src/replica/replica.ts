@@ -109,7 +109,7 @@ export class Replica {
     const newTerm = (): void => void this.upstreamLeader.refresh();
     this.lag = new Lag({ clock, now: () => upstream.now(), reached, newTerm });
     const changed = (): Promise<void> => this.#saveAuthState();
-    this.permissions = new UpstreamPermissions({ clock, upstream, wasEnabled: wasAuthEnabled(state), changed });
+    this.permissions = new UpstreamPermissions({ ...options, wasEnabled: wasAuthEnabled(state), changed });
     this.authorizer = new ReplicaAuthorizer(this.permissions, upstream);
     const { watchable, lag, upstreamLeader, permissions } = this;
     const isFollowing = (): boolean => this.isFollowing;

@@ -17,6 +17,7 @@ import { metricOf, replicaOf, UPSTREAM, UPSTREAMS } from './replicas.ts';
 const ROOT = { name: 'root', password: 'the-password-of-root' };
 const ALICE = { name: 'alice', password: 'the-password-of-alice' };
 const COPIER = { name: 'copier', password: 'the-password-of-copier' };
+const ROLE_READS = 'grpc_server_handled_total{grpc_code="OK",grpc_method="RoleGet"[^}]*}';
 
 /** Adds root, alice, who may read and write /app/, and copier, who may read everything. */
 async function addUsers({ auth }: Client): Promise<void> {
@@ -28,6 +29,13 @@ async function addUsers({ auth }: Client): Promise<void> {
   await auth.roleAdd('reader');
   await auth.roleGrantPermission('reader', 'read', '', { prefix: true });
   await auth.userGrantRole('copier', 'reader');
+}
+
+async function jwtFlags(directory: string, ttl: string): Promise<string[]> {
+  const key = join(directory, 'jwt.key');
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+  await writeFile(key, privateKey.export({ type: 'sec1', format: 'pem' }));
+  return [`--auth-token=jwt,priv-key=${key},sign-method=ES256,ttl=${ttl}`];
 }
 
 const rejectionOf = async (call: Promise<unknown>): Promise<string | undefined> =>
@@ -90,11 +98,7 @@ test.concurrent.for(UPSTREAMS)(
   'at $name, a watch outlives a change of auth, but not its permission',
   (target, { expect }) =>
     withTemporaryDirectory(async (directory) => {
-      const key = join(directory, 'jwt.key');
-      const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
-      await writeFile(key, privateKey.export({ type: 'sec1', format: 'pem' }));
-      const flags = [`--auth-token=jwt,priv-key=${key},sign-method=ES256,ttl=5m`];
-      await using upstream = await running(target, takePorts(2), { flags });
+      await using upstream = await running(target, takePorts(2), { flags: await jwtFlags(directory, '5m') });
       const endpoints = [upstream.server.endpoint];
       await using anybody = connect({ endpoints });
       await addUsers(anybody);
@@ -110,15 +114,62 @@ test.concurrent.for(UPSTREAMS)(
 
       // Any change of auth makes the upstream reject all earlier JWTs. The replica then reads alice's roles.
       await root.auth.userAdd('bob', 'the-password-of-bob');
-      const roleReads = 'grpc_server_handled_total{grpc_code="OK",grpc_method="RoleGet"[^}]*}';
       await expect
-        .poll(async () => stream.reconnections + (await metricOf(upstream.server.endpoint, roleReads)))
+        .poll(async () => stream.reconnections + (await metricOf(upstream.server.endpoint, ROLE_READS)))
         .toBe(1);
       await root.put('/app/a', '1');
       expect((await events.next()).value?.kv.value.toString()).toBe('1');
       expect(stream.reconnections).toBe(0);
 
       await root.auth.roleRevokePermission('app', '/app/', { prefix: true });
+      await expect(events.next()).rejects.toThrow(/permission denied/);
+    }),
+);
+
+test.concurrent.for([ROOT, COPIER])(
+  'a watch with an expired JWT misses nothing at a change of auth (replica user: $name)',
+  (user, { expect }) =>
+    withTemporaryDirectory(async (directory) => {
+      const flags = [...(await jwtFlags(directory, '4s')), '--bcrypt-cost=4'];
+      await using upstream = await running(UPSTREAM, takePorts(2), { flags });
+      const endpoints = [upstream.server.endpoint];
+      await using anybody = connect({ endpoints });
+      await addUsers(anybody);
+      await anybody.auth.enable();
+      await using root = connect({ endpoints, credentials: ROOT });
+      const asUser = `--upstream-user=${user.name}:${user.password}`;
+      await using replica = await running(replicaOf(endpoints, [asUser]), takePorts(2));
+      expect(replica.server.output.includes('had the role root')).toBe(user !== ROOT);
+      await using alice = connect({ endpoints: [replica.server.endpoint], credentials: ALICE });
+      const stream = alice.watchStream();
+      const watch = stream.watch('/app/', { prefix: true });
+      const events = watch[Symbol.asyncIterator]();
+      await watch.created;
+
+      // A token that is issued now expires no earlier than alice's.
+      const post = (path: string, body: object, authorization = ''): Promise<Response> =>
+        fetch(`http://${endpoints[0]}/v3/${path}`, {
+          method: 'POST',
+          body: JSON.stringify(body),
+          headers: authorization ? { authorization } : {},
+        });
+      const { token } = (await (await post('auth/authenticate', ROOT)).json()) as { token: string };
+      await expect
+        .poll(async () => (await post('kv/range', { key: 'YQ==' }, token)).text())
+        .toContain('invalid auth token');
+
+      // As root the replica reads alice's roles. Otherwise it ends her stream, and her client resumes the watch.
+      const reconnections = stream.reconnections;
+      await root.auth.userAdd('bob', 'the-password-of-bob');
+      await root.put('/app/a', '1');
+      await expect
+        .poll(async () => stream.reconnections - reconnections + (await metricOf(upstream.server.endpoint, ROLE_READS)))
+        .toBeGreaterThan(0);
+      await root.put('/app/a', '2');
+      for (const value of ['1', '2']) expect((await events.next()).value?.kv.value.toString()).toBe(value);
+      expect(stream.reconnections > reconnections).toBe(user !== ROOT);
+
+      await root.auth.userRevokeRole('alice', 'app');
       await expect(events.next()).rejects.toThrow(/permission denied/);
     }),
 );

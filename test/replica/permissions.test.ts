@@ -1,7 +1,7 @@
 /** How long a replica relies on the upstream's verdict about a permission. */
 
 import { expect, test, vi } from 'vitest';
-import { type Bytes, ERRORS, type ErrorCode, prefixEnd, Status } from '../../src/base/index.ts';
+import { type Bytes, ERRORS, type ErrorCode, prefixEnd, SILENT_LOGGER, Status } from '../../src/base/index.ts';
 import { decodeRange } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { ReplicaAuthorizer } from '../../src/replica/auth/authorizer.ts';
@@ -52,6 +52,7 @@ class World {
   };
   readonly permissions = new UpstreamPermissions({
     clock: this.clock,
+    logger: SILENT_LOGGER,
     upstream: this.#upstream,
     wasEnabled: undefined,
     changed: async (enabled) => void this.changes.push(enabled),
@@ -284,15 +285,19 @@ test.each<[string, ErrorCode, CallMetadata]>([
   expect(end).toHaveBeenCalledOnce();
 });
 
-test.each<[string, (world: World) => unknown]>([
-  ['auth changes and nobody may read the user', (world) => world.authRevision++],
-  ['the upstream is unreachable for long', (world) => ((world.isUnreachable = true), world.pass(RELIED_MS))],
-])('a watch with an expired JWT ends if %s', async (_, change) => {
+test.each<[string, (world: World) => unknown, RegExp]>([
+  ['auth changes and nobody may read the user', (world) => world.authRevision++, /authenticate again/],
+  [
+    'the upstream is unreachable for long',
+    (world) => ((world.isUnreachable = true), world.pass(RELIED_MS)),
+    /changed$/,
+  ],
+])('a watch with an expired JWT ends if %s', async (_, change, reason) => {
   const { world, end } = await withStaleToken('invalidAuthToken');
   await world.renew();
   await change(world);
   await world.renew();
-  expect(end).toHaveBeenCalledOnce();
+  expect(end).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(reason));
 });
 
 test('a busy caller is moved once a second, and outlasts idle ones', () => {

@@ -3,18 +3,14 @@
  * is nothing to check.
  */
 
-import { type Bytes, EMPTY_BYTES, ERRORS, type KeyRange, RequestError, rangeOf } from '../../base/index.ts';
+import { type Bytes, EMPTY_BYTES, type KeyRange, RequestError, rangeOf, Status } from '../../base/index.ts';
 import { decodeWatchRequest } from '../../codec/index.ts';
 import type { WatchAccess, WatchPermissions } from '../../rpc/index.ts';
-import { type CallContext, type CallStatus, type DuplexHandler, HeldStream } from '../../wire/index.ts';
+import { type CallContext, type DuplexHandler, HeldStream } from '../../wire/index.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 import type { CallerPermissions } from './caller-permissions.ts';
 import type { UpstreamPermissions } from './permissions.ts';
-
-const ROLE_LIST = '/etcdserverpb.Auth/RoleList';
-
-/** Ends the watch streams of a caller who has lost a permission. It makes clients open new ones. */
-const CHANGED: CallStatus = { code: ERRORS.leaderChanged.status, message: 'the permissions of this user have changed' };
+import { ROLE_LIST } from './user-review.ts';
 
 export class ReplicaAuthorizer implements WatchAccess {
   readonly #permissions: UpstreamPermissions;
@@ -44,9 +40,10 @@ export class ReplicaAuthorizer implements WatchAccess {
     return (stream, call) => {
       if (!this.#permissions.enabled) return handler(stream, call);
       const caller = this.#callerOf(call);
-      const remove = caller.addStream(() => {
+      const remove = caller.addStream((message) => {
         remove();
-        stream.end(CHANGED);
+        // Unavailable makes clients open a new stream.
+        stream.end({ code: Status.unavailable, message });
       });
       call.onCancelled(remove);
       const before = (message: Bytes): Promise<void> | undefined => learnWatch(caller, message);

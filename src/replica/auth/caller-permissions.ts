@@ -21,6 +21,10 @@ const VERDICTS_MAX = 1000;
 /** How many of a key's prefixes, each up to a '/', are probed. */
 const PREFIXES_MAX = 6;
 
+/** Why a caller's watch streams end. */
+const CHANGED = 'the permissions of this user have changed';
+const UNVERIFIABLE = 'users or roles have changed, and this token can no longer be verified; authenticate again';
+
 export interface PermissionSource {
   readonly clock: Clock;
   readonly review: Pick<UserReview, 'readable'>;
@@ -47,7 +51,7 @@ export class CallerPermissions {
   #stale: StaleToken | undefined;
   readonly #probing = new Map<string, Promise<void>>();
   /** Functions that end the caller's watch streams. */
-  readonly #streams = new Set<() => void>();
+  readonly #streams = new Set<(reason: string) => void>();
 
   constructor(source: PermissionSource, token: string, metadata: CallMetadata) {
     this.#source = source;
@@ -84,7 +88,7 @@ export class CallerPermissions {
   }
 
   /** Calls `end` when the caller loses a permission. Returns a function that removes the stream. */
-  addStream(end: () => void): () => void {
+  addStream(end: (reason: string) => void): () => void {
     this.#streams.add(end);
     return () => {
       this.#streams.delete(end);
@@ -104,10 +108,11 @@ export class CallerPermissions {
     const watched = this.#watched;
     if (watched === undefined) return;
     if (this.#stale === undefined && (await this.#renewByToken(watched))) return;
-    if (this.#stale !== undefined && (await this.#renewByUser(watched, this.#stale, authRevision))) return;
+    const reason = this.#stale === undefined ? CHANGED : await this.#renewByUser(watched, this.#stale, authRevision);
+    if (reason === undefined) return;
     this.#cache = [];
     this.#forgetWatched();
-    for (const end of this.#streams) end();
+    for (const end of this.#streams) end(reason);
   }
 
   #forgetWatched(): void {
@@ -132,11 +137,12 @@ export class CallerPermissions {
     return verdicts.every((verdict) => verdict.rejection === undefined && verdict.asOf > clock.now() - RELIED_MS);
   }
 
+  /** Resolves to the reason to end the streams, if there is one. */
   async #renewByUser(
     watched: WatchedRanges,
     stale: StaleToken,
     authRevision: () => Promise<number | undefined>,
-  ): Promise<boolean> {
+  ): Promise<string | undefined> {
     const { clock, review } = this.#source;
     const asOf = clock.now();
     try {
@@ -144,14 +150,15 @@ export class CallerPermissions {
       const revision = await authRevision();
       if (revision === undefined || revision !== stale.revision) {
         const readable = await review.readable(stale.username, this.#metadata);
-        if (readable === undefined || !watched.all.every(({ range }) => readable.contains(range))) return false;
+        if (readable === undefined) return UNVERIFIABLE;
+        if (!watched.all.every(({ range }) => readable.contains(range))) return CHANGED;
       }
       stale.revision = revision;
       stale.asOf = asOf;
-      return true;
+      return undefined;
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
-      return stale.asOf > clock.now() - RELIED_MS;
+      return stale.asOf > clock.now() - RELIED_MS ? undefined : CHANGED;
     }
   }
 

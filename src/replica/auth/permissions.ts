@@ -7,7 +7,7 @@
  *                             future revision      the caller may, and nothing was read to find out
  */
 
-import { type Clock, ERRORS, type ErrorCode, type KeyRange, type Timer } from '../../base/index.ts';
+import { type Clock, ERRORS, type ErrorCode, type KeyRange, type Logger, type Timer } from '../../base/index.ts';
 import { CallError, type CallMetadata } from '../../wire/index.ts';
 import { EVERYTHING, encodeRangeRequest } from '../upstream/messages.ts';
 import { RANGE_METHOD, type Upstream } from '../upstream/upstream.ts';
@@ -25,8 +25,13 @@ const RETRY_MS = 1000;
 /** Rejections that concern the caller. Any other error may be transient. */
 const REJECTIONS: readonly ErrorCode[] = ['permissionDenied', 'userEmpty', 'invalidAuthToken', 'oldAuthRevision'];
 
+const WITHOUT_ROOT =
+  'a watch whose JWT has expired ends at the next change of users or roles, and its client must resume it. ' +
+  "If the replica's user had the role root, it would continue while its user has the permission";
+
 export interface UpstreamPermissionsOptions {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly upstream: Pick<Upstream, 'now' | 'token' | 'call' | 'callAs' | 'identity'>;
   /** Whether auth was enabled at the last check; undefined if there was none. */
   readonly wasEnabled: boolean | undefined;
@@ -46,6 +51,7 @@ export class UpstreamPermissions implements PermissionSource {
   #enabled: boolean | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
+  #hasCheckedOwnUser = false;
   #onEnabled: () => void = () => undefined;
 
   constructor(options: UpstreamPermissionsOptions) {
@@ -92,6 +98,7 @@ export class UpstreamPermissions implements PermissionSource {
       this.problem = error.message;
     }
     if (this.enabled) await this.#renewWatchers();
+    if (this.enabled && this.problem === undefined && !this.#hasCheckedOwnUser) await this.#checkOwnUser();
     const pauseMs = this.problem === undefined ? FRESH_MS : RETRY_MS;
     if (!this.#isStopped) this.#timer = this.clock.after(pauseMs, () => void this.check());
   }
@@ -122,6 +129,17 @@ export class UpstreamPermissions implements PermissionSource {
     const authRevision = (): Promise<number | undefined> => (revision ??= this.review.authRevision());
     const watching = [...this.#callers.values()].filter(({ hasStreams }) => hasStreams);
     await Promise.all(watching.map((caller) => caller.renew(authRevision)));
+  }
+
+  /** Logs once what the replica cannot do without the role root. */
+  async #checkOwnUser(): Promise<void> {
+    try {
+      if (!(await this.review.coversExpiredTokens())) this.#options.logger.info(WITHOUT_ROOT);
+      this.#hasCheckedOwnUser = true;
+    } catch (error) {
+      // The next check tries again.
+      if (!(error instanceof CallError)) throw error;
+    }
   }
 
   async #set(enabled: boolean): Promise<void> {

@@ -5,7 +5,10 @@
  *     the auth revision is unchanged          nothing was revoked
  *     else, read the user's roles             with the caller's token, which may read its own user until it expires
  *                                             or as the replica's user, if that has the root role
- *     neither can read them                   assume the worst
+ *     neither can read them                   the watch ends, and its client resumes it with a new token
+ *
+ * The last case cannot be avoided. To a user without the role root, adding some user and revoking the caller's role
+ * look the same: the auth revision grows by one, and UserGet of another user is denied.
  */
 
 import { type Bytes, EMPTY_BYTES, type KeyRange, keyOf, RangeSet, rangeOf } from '../../base/index.ts';
@@ -17,6 +20,8 @@ import { EVERYTHING } from '../upstream/messages.ts';
 import type { Upstream } from '../upstream/upstream.ts';
 
 const AUTH_STATUS = '/etcdserverpb.Auth/AuthStatus';
+/** Only root may call it. */
+export const ROLE_LIST = '/etcdserverpb.Auth/RoleList';
 const USER_GET = '/etcdserverpb.Auth/UserGet';
 const ROLE_GET = '/etcdserverpb.Auth/RoleGet';
 
@@ -57,6 +62,13 @@ export class UserReview {
     if (own !== undefined) return own.revision;
     const status = await unlessRejected(this.#upstream.call(AUTH_STATUS, EMPTY_BYTES));
     return status && Number(decodeResponse(pb.AuthStatusResponse, status).authRevision);
+  }
+
+  /** Whether the replica can read the user of an expired JWT. Also true if the upstream issues simple tokens. */
+  async coversExpiredTokens(): Promise<boolean> {
+    const own = await this.#upstream.token();
+    if (own !== undefined && claimsOf(own) === undefined) return true;
+    return (await unlessRejected(this.#upstream.call(ROLE_LIST, EMPTY_BYTES))) !== undefined;
   }
 
   /** The keys that the user may read; undefined if that cannot be found out, or if the user is gone. */
