@@ -8,12 +8,15 @@
 import { type Bytes, present, type Steps, unreachable } from '../base/index.ts';
 import type { OperationResult, RangeSummary, RangeView, TxnResult } from '../mvcc/index.ts';
 import type { ListWriter } from './list-writer.ts';
-import { joined, ProtoWriter } from './proto-writer.ts';
+import { type EncodedMessage, joined, PART_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
 import { type ResponseHeader, writeHeader } from './response-header.ts';
 
 /** RangeResponse.kvs and PutResponse.prev_kv; DeleteRangeResponse.prev_kvs. */
 const KVS = 2;
 const PREV_KVS = 3;
+
+/** Enough for the header and the count around one KeyValue. */
+const KEY_FRAMES_BYTES = 56;
 
 /** A list of KeyValues in a response, and its field number. */
 export interface KeyValueList {
@@ -59,6 +62,15 @@ export function encodeFrames(header: ResponseHeader, result: OperationResult, li
   writeResult(frames, result);
   writeHeader(frames.writer, header);
   return frames.finish();
+}
+
+/** The whole response to a range that has found one key. */
+export function encodeKeyResponse(header: ResponseHeader, keyValue: Bytes): EncodedMessage {
+  const writer = new ProtoWriter(KEY_FRAMES_BYTES + (keyValue.length < PART_BYTES_MIN ? keyValue.length : 0));
+  writer.numberField(4, 1);
+  writer.bytesField(KVS, keyValue);
+  writeHeader(writer, header);
+  return writer.finish();
 }
 
 /**

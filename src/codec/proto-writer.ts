@@ -41,7 +41,7 @@ export function streamedMessage(bytes: number, parts: AsyncIterable<EncodedMessa
 }
 
 export function isStreamed(message: EncodedMessage): message is StreamedMessage {
-  return !(message instanceof Uint8Array) && 'parts' in message;
+  return !(message instanceof Uint8Array) && (message as Partial<StreamedMessage>).parts !== undefined;
 }
 
 /** All parts as one message in memory, for a receiver that cannot take them one by one. */

@@ -103,6 +103,11 @@ export interface RangeView {
   /** The memory that `read` takes for sorting, if it may take `bytesMax`. */
   sortBytes(bytesMax: number): number;
   read(sink: KeyValueSink, sortBytesMax?: number): Steps<RangeSummary>;
+  /**
+   * The same without steps, if the range is one key that exists and is wanted whole: its KeyValue. Most reads are, and
+   * the steps would add a third to their cost.
+   */
+  readKey(): Bytes | undefined;
 }
 
 /** A range that was read into memory. */

@@ -71,6 +71,13 @@ export class StoredRange implements RangeView {
     return size === undefined ? reading.inKeyOrder() : reading.sorted(size);
   }
 
+  readKey(): Bytes | undefined {
+    const { countOnly, keysOnly, range } = this.operation;
+    if (range.end !== undefined || countOnly || keysOnly) return undefined;
+    const revision = this.state.index.get(range.key, this.main, this.subEnd);
+    return revision !== undefined && passes(this.operation, revision) ? this.state.record(revision) : undefined;
+  }
+
   /** Undefined if nothing has to be sorted. */
   #sortSize(bytesMax: number): SortSize | undefined {
     const { countOnly, limit, range, sortOrder, sortTarget } = this.operation;

@@ -6,13 +6,13 @@
  */
 
 import { type Bytes, RequestError } from '../base/index.ts';
-import { decodeRange, type EncodedMessage, encodeFrames, listsOf } from '../codec/index.ts';
+import { decodeRange, type EncodedMessage, encodeFrames, encodeKeyResponse, listsOf } from '../codec/index.ts';
 import type { RangeOperation, RangeView, TxnOperation, TxnResult } from '../mvcc/index.ts';
 import type { StoreReader } from '../node/index.ts';
 import type { CallContext } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import { KvPlan } from './response/kv-plan.ts';
-import { respond } from './response/respond.ts';
+import { respond, SMALL_BYTES_MAX } from './response/respond.ts';
 import { checkRange } from './validation.ts';
 
 const REMEDY = 'read it in pages with `limit`, or use RangeStream';
@@ -74,6 +74,10 @@ export class KvReads {
     recheck: () => void,
   ): EncodedMessage | Promise<EncodedMessage> {
     const { reads } = this.#member;
+    const keyValue = result.kind === 'range' ? result.readKey() : undefined;
+    if (keyValue !== undefined && keyValue.length <= SMALL_BYTES_MAX) {
+      return encodeKeyResponse(headerOf(this.#member, result.revision), keyValue);
+    }
     const plan = new KvPlan(reads, listsOf(result), REMEDY, (written) => {
       recheck();
       return encodeFrames(headerOf(this.#member, result.revision), result, written);

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { encodeRangeStreamFrames, joined, type ResponseHeader } from '../../src/codec/index.ts';
+import { encodeKeyResponse, encodeRangeStreamFrames, joined, type ResponseHeader } from '../../src/codec/index.ts';
 import { mvccpb, etcdserverpb as pb } from '../../src/gen/etcd.js';
 import type { RangeResult } from '../../src/mvcc/index.ts';
 import { encodeResponse } from '../support/range-response.ts';
@@ -98,6 +98,16 @@ test('the responses are what the generated classes read back', () => {
       );
     }),
     { seed: 21, numRuns: 100 },
+  );
+});
+
+test('the response for one key has the bytes of any other range with that key', () => {
+  fc.assert(
+    fc.property(header, kv, (h, one) => {
+      const range = { kind: 'range', kvs: [one], more: false, count: 1, revision: h.revision } as const;
+      expect(Buffer.compare(joined(encodeKeyResponse(h, one)), joined(encodeResponse(h, range)))).toBe(0);
+    }),
+    { seed: 23, numRuns: 100 },
   );
 });
 

@@ -157,7 +157,11 @@ class Twins {
     const expected = resultOf(() => this.naive.range(operation));
     const reading = resultOf(() => new LateRead(this.store.view(operation)));
     if (typeof expected === 'string' || typeof reading === 'string') expect(reading).toEqual(expected);
-    else this.inFlight.push({ reading, expected });
+    else {
+      this.inFlight.push({ reading, expected });
+      const isWholeKey = operation.range.end === undefined && !operation.keysOnly;
+      expect(this.store.view(operation).readKey()).toEqual(isWholeKey ? expected.kvs[0] : undefined);
+    }
   }
 
   #hash(revision: number): void {

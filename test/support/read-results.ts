@@ -60,5 +60,5 @@ export function viewOf({ kvs, more, count, revision }: RangeResult): RangeView {
     const last = kvs.at(-1);
     return { rows: kvs.length, more, count, next: more && last ? `${decodeKeyValue(last).key}\0` : undefined };
   }
-  return { kind: 'range', revision, pin: () => () => undefined, sortBytes: () => 0, read };
+  return { kind: 'range', revision, pin: () => () => undefined, sortBytes: () => 0, read, readKey: () => undefined };
 }

@@ -17,7 +17,7 @@ import { type CallContext, CallError } from '../../wire/index.ts';
 import { Reservation } from './reservation.ts';
 
 /** Up to this size a response does not draw on the budget. The limit of the port bounds those (wire/held-bytes.ts). */
-const SMALL_BYTES_MAX = 128 * 1024;
+export const SMALL_BYTES_MAX: number = 128 * 1024;
 /** A large response is handed to the wire in parts of this size. */
 const PART_BYTES = 256 * 1024;
 /** A sort may take this part of the budget. With more rows than that holds, it makes several passes. */
