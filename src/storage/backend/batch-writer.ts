@@ -14,7 +14,7 @@
  *     ~~~ written ~~~~   ~~ old summary ~~~~~   old summary   new summary
  *
  * It may delete millions of keys, so its records are written as they come. They belong to a revision that the summary
- * does not have yet. Readers of the table stop before it, and a start deletes it (unfinished-revision.ts).
+ * does not have yet. Readers of the table stop before it, and a start deletes it (table-summary.ts).
  *
  * A full disk. The batch that does not fit is kept, and later changes are collected behind it. Every DISK_FULL_RETRY_MS
  * the table is reopened and the batch written again. Callers that need the disk are rejected meanwhile.
@@ -25,7 +25,7 @@ import { BackendCorruptError, BackendFailedError, type BackendOptions } from './
 import type { OrderedTable, TableBatch } from './ordered-table.ts';
 import { SUMMARY_KEY } from './record-encoding.ts';
 import { RECORD_KEYS_FROM } from './record-key.ts';
-import { UNFINISHED_REVISION_KEY } from './unfinished-revision.ts';
+import { UNFINISHED_REVISION_KEY } from './table-summary.ts';
 
 /** With more than this unwritten, pressure() makes the applier wait until half of it is written. */
 const UNWRITTEN_BYTES_MAX = 16 * 1024 * 1024;

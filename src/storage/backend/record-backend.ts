@@ -41,8 +41,7 @@ import { recordHash, recordKey } from './record-key.ts';
 import { RecordTotals } from './record-totals.ts';
 import { copyStates, SNAPSHOTS_OPEN_MAX, StateSnapshot } from './state-snapshot.ts';
 import { openLayout } from './table-layout.ts';
-import { readSummary } from './table-summary.ts';
-import { deleteUnfinishedRevision } from './unfinished-revision.ts';
+import { deleteUnfinishedRevision, readSummary } from './table-summary.ts';
 
 /**
  * A larger value from the table is returned as it is. A copy in the cache would cost as much as reading it again from
