@@ -26,10 +26,6 @@ export class SplitMap<K, V> {
     return this.#first.size + this.#others;
   }
 
-  has(key: K): boolean {
-    return this.#first.has(key) || this.#partOf(key)?.has(key) === true;
-  }
-
   get(key: K): V | undefined {
     return this.#first.get(key) ?? this.#partOf(key)?.get(key);
   }
@@ -54,12 +50,6 @@ export class SplitMap<K, V> {
   }
 
   /** In no order. Entries may come and go during the loop. */
-  *entries(): IterableIterator<readonly [key: K, value: V]> {
-    yield* this.#first;
-    for (const part of this.#parts ?? []) if (part !== undefined) yield* part;
-  }
-
-  /** The same without the keys. */
   *values(): IterableIterator<V> {
     yield* this.#first.values();
     for (const part of this.#parts ?? []) if (part !== undefined) yield* part.values();

@@ -2,24 +2,18 @@
 
 import type { Bytes } from '../base/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
+import type { AlarmRequest } from '../machine/index.ts';
 import { encodeMessage } from './generated.ts';
 import { ProtoReader } from './proto-reader.ts';
 
-export interface AlarmOperation {
-  readonly kind: 'alarm';
-  readonly action: 'get' | 'activate' | 'deactivate';
-  readonly memberId: bigint;
-  readonly alarm: 'none' | 'nospace' | 'corrupt';
-}
-
-const ACTIONS: readonly AlarmOperation['action'][] = ['get', 'activate', 'deactivate'];
-const ALARMS: readonly AlarmOperation['alarm'][] = ['none', 'nospace', 'corrupt'];
+const ACTIONS: readonly AlarmRequest['action'][] = ['get', 'activate', 'deactivate'];
+const ALARMS: readonly AlarmRequest['alarm'][] = ['none', 'nospace', 'corrupt'];
 
 /**
  * An unknown action is read as GET, an unknown alarm as none. (etcd 3.4 crashes at an unknown action.) The generated
  * class would skip a field of the wrong type. Earlier releases skip such an entry, and all members must apply alike.
  */
-export function decodeAlarm(bytes: Bytes): AlarmOperation {
+export function decodeAlarm(bytes: Bytes): AlarmRequest {
   let action = 0;
   let memberId = 0n;
   let alarm = 0;
@@ -34,7 +28,7 @@ export function decodeAlarm(bytes: Bytes): AlarmOperation {
 }
 
 /** The encoded request, for one that a member makes itself. */
-export function encodeAlarm({ action, memberId, alarm }: AlarmOperation): Bytes {
+export function encodeAlarm({ action, memberId, alarm }: AlarmRequest): Bytes {
   return encodeMessage(pb.AlarmRequest, {
     action: ACTIONS.indexOf(action),
     memberID: memberId,

@@ -1,56 +1,48 @@
 /** The requests of the Auth service as plain data. They are rare, so the generated classes are fast enough. */
 
 import { type AuthKind, type AuthRequest, PERMISSION_TYPES, type Permission } from '../auth/index.ts';
-import { type Bytes, bytesOf, EMPTY_BYTES, keyOf, messageOf, unreachable } from '../base/index.ts';
-import { authpb, etcdserverpb as pb } from '../gen/etcd.js';
-import { ProtocolError } from './proto-reader.ts';
+import { type Bytes, bytesOf, EMPTY_BYTES, keyOf, unreachable } from '../base/index.ts';
+import { type authpb, etcdserverpb as pb } from '../gen/etcd.js';
+import { decodeMessage } from './generated.ts';
 
 /** Throws ProtocolError. */
 export function decodeAuthRequest(kind: AuthKind, bytes: Bytes): AuthRequest {
-  try {
-    return decoded(kind, bytes);
-  } catch (cause) {
-    throw new ProtocolError(messageOf(cause), { cause });
-  }
-}
-
-function decoded(kind: AuthKind, bytes: Bytes): AuthRequest {
   switch (kind) {
     case 'authEnable':
     case 'authDisable':
       return { kind };
     case 'authenticate': {
-      const { name, simple_token: token } = pb.InternalAuthenticateRequest.decode(bytes);
+      const { name, simple_token: token } = decodeMessage(pb.InternalAuthenticateRequest, bytes);
       return { kind, name, token };
     }
     case 'authUserAdd': {
-      const { name, hashedPassword, options } = pb.AuthUserAddRequest.decode(bytes);
+      const { name, hashedPassword, options } = decodeMessage(pb.AuthUserAddRequest, bytes);
       return { kind, name, passwordHash: hashOf(hashedPassword), noPassword: options?.no_password === true };
     }
     case 'authUserDelete':
-      return { kind, name: pb.AuthUserDeleteRequest.decode(bytes).name };
+      return { kind, name: decodeMessage(pb.AuthUserDeleteRequest, bytes).name };
     case 'authUserChangePassword': {
-      const { name, hashedPassword } = pb.AuthUserChangePasswordRequest.decode(bytes);
+      const { name, hashedPassword } = decodeMessage(pb.AuthUserChangePasswordRequest, bytes);
       return { kind, name, passwordHash: hashOf(hashedPassword) };
     }
     case 'authUserGrantRole': {
-      const { user, role } = pb.AuthUserGrantRoleRequest.decode(bytes);
+      const { user, role } = decodeMessage(pb.AuthUserGrantRoleRequest, bytes);
       return { kind, name: user, role };
     }
     case 'authUserRevokeRole': {
-      const { name, role } = pb.AuthUserRevokeRoleRequest.decode(bytes);
+      const { name, role } = decodeMessage(pb.AuthUserRevokeRoleRequest, bytes);
       return { kind, name, role };
     }
     case 'authRoleAdd':
-      return { kind, role: pb.AuthRoleAddRequest.decode(bytes).name };
+      return { kind, role: decodeMessage(pb.AuthRoleAddRequest, bytes).name };
     case 'authRoleDelete':
-      return { kind, role: pb.AuthRoleDeleteRequest.decode(bytes).role };
+      return { kind, role: decodeMessage(pb.AuthRoleDeleteRequest, bytes).role };
     case 'authRoleGrantPermission': {
-      const { name, perm } = pb.AuthRoleGrantPermissionRequest.decode(bytes);
+      const { name, perm } = decodeMessage(pb.AuthRoleGrantPermissionRequest, bytes);
       return { kind, role: name, permission: perm == null ? undefined : permissionOf(perm) };
     }
     case 'authRoleRevokePermission': {
-      const { role, key, range_end: rangeEnd } = pb.AuthRoleRevokePermissionRequest.decode(bytes);
+      const { role, key, range_end: rangeEnd } = decodeMessage(pb.AuthRoleRevokePermissionRequest, bytes);
       return { kind, role, range: { key: keyOf(key), rangeEnd: keyOf(rangeEnd) } };
     }
     default:

@@ -12,6 +12,7 @@
  */
 
 import { type Bytes, EMPTY_BYTES, type Key, type KeyRange, RequestError, rangeOf } from '../base/index.ts';
+import type { CompactionRequest } from '../machine/index.ts';
 import type {
   Compare,
   CompareOperand,
@@ -32,13 +33,6 @@ import { joined, ProtoWriter } from './proto-writer.ts';
  * deeper ones would be rejected anyway. This limit protects the stack.
  */
 export const NESTED_TXNS_MAX = 1000;
-
-export interface CompactionOperation {
-  readonly kind: 'compaction';
-  readonly revision: number;
-  /** Respond only when the old revisions are removed from the disk. */
-  readonly physical: boolean;
-}
 
 const SORT_ORDERS: readonly SortOrder[] = ['none', 'ascend', 'descend'];
 const SORT_TARGETS: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 'value'];
@@ -269,7 +263,7 @@ function decided(range: KeyRange, holds: boolean): Compare {
   return { range, result: holds ? 'greater' : 'less', operand: { target: 'version', number: holds ? -1 : 0 } };
 }
 
-export function decodeCompaction(bytes: Bytes): CompactionOperation {
+export function decodeCompaction(bytes: Bytes): CompactionRequest {
   let revision = 0;
   let physical = false;
   const reader = new ProtoReader(bytes);
@@ -282,7 +276,7 @@ export function decodeCompaction(bytes: Bytes): CompactionOperation {
 }
 
 /** Encodes a request that a member makes itself (auto-compaction). */
-export function encodeCompaction(compaction: CompactionOperation): Bytes {
+export function encodeCompaction(compaction: CompactionRequest): Bytes {
   const writer = new ProtoWriter();
   writer.boolField(2, compaction.physical);
   writer.numberField(1, compaction.revision);

@@ -5,35 +5,13 @@
 
 import type { Bytes } from '../base/index.ts';
 import type { Checkpoint } from '../lease/index.ts';
+import type { LeaseCheckpointRequest, LeaseGrantRequest, LeaseRevokeRequest } from '../machine/index.ts';
 import { ProtoReader } from './proto-reader.ts';
 import { joined, ProtoWriter } from './proto-writer.ts';
 import { type ResponseHeader, writeHeader } from './response-header.ts';
 
-export interface LeaseGrantOperation {
-  readonly kind: 'leaseGrant';
-  /** 0n: the proposer chooses one. */
-  readonly id: bigint;
-  /** Seconds. */
-  readonly ttl: number;
-}
-
-export interface LeaseRevokeOperation {
-  readonly kind: 'leaseRevoke';
-  readonly id: bigint;
-  /**
-   * The index of the entry that granted the lease: a later lease with the same id is kept. Undefined: revoke any lease
-   * with this id.
-   */
-  readonly grantedAt?: number | undefined;
-}
-
-export interface LeaseCheckpointOperation {
-  readonly kind: 'leaseCheckpoint';
-  readonly checkpoints: readonly Checkpoint[];
-}
-
 /** etcdserverpb.LeaseGrantRequest { TTL = 1, ID = 2 }. Throws ProtocolError, as all of these do. */
-export function decodeLeaseGrant(bytes: Bytes): LeaseGrantOperation {
+export function decodeLeaseGrant(bytes: Bytes): LeaseGrantRequest {
   let id = 0n;
   let ttl = 0;
   const reader = new ProtoReader(bytes);
@@ -45,7 +23,7 @@ export function decodeLeaseGrant(bytes: Bytes): LeaseGrantOperation {
   return { kind: 'leaseGrant', id, ttl };
 }
 
-export function encodeLeaseGrant({ id, ttl }: LeaseGrantOperation): Bytes {
+export function encodeLeaseGrant({ id, ttl }: LeaseGrantRequest): Bytes {
   const writer = new ProtoWriter();
   writer.bigintField(2, id);
   writer.numberField(1, ttl);
@@ -56,7 +34,7 @@ export function encodeLeaseGrant({ id, ttl }: LeaseGrantOperation): Bytes {
 const GRANTED_AT_FIELD = 101;
 
 /** etcdserverpb.LeaseRevokeRequest { ID = 1 } */
-export function decodeLeaseRevoke(bytes: Bytes): LeaseRevokeOperation {
+export function decodeLeaseRevoke(bytes: Bytes): LeaseRevokeRequest {
   let id = 0n;
   let grantedAt: number | undefined;
   const reader = new ProtoReader(bytes);
@@ -68,7 +46,7 @@ export function decodeLeaseRevoke(bytes: Bytes): LeaseRevokeOperation {
   return grantedAt === undefined ? { kind: 'leaseRevoke', id } : { kind: 'leaseRevoke', id, grantedAt };
 }
 
-export function encodeLeaseRevoke({ id, grantedAt = 0 }: LeaseRevokeOperation): Bytes {
+export function encodeLeaseRevoke({ id, grantedAt = 0 }: LeaseRevokeRequest): Bytes {
   const writer = new ProtoWriter();
   writer.numberField(GRANTED_AT_FIELD, grantedAt);
   writer.bigintField(1, id);
@@ -97,7 +75,7 @@ export function encodeLeaseResponse(header: ResponseHeader, id: bigint, ttl: num
 }
 
 /** etcdserverpb.LeaseCheckpointRequest { checkpoints = 1 { ID = 1, remaining_TTL = 2 } } */
-export function decodeLeaseCheckpoint(bytes: Bytes): LeaseCheckpointOperation {
+export function decodeLeaseCheckpoint(bytes: Bytes): LeaseCheckpointRequest {
   const checkpoints: Checkpoint[] = [];
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
@@ -107,7 +85,7 @@ export function decodeLeaseCheckpoint(bytes: Bytes): LeaseCheckpointOperation {
   return { kind: 'leaseCheckpoint', checkpoints };
 }
 
-export function encodeLeaseCheckpoint({ checkpoints }: LeaseCheckpointOperation): Bytes {
+export function encodeLeaseCheckpoint({ checkpoints }: LeaseCheckpointRequest): Bytes {
   const writer = new ProtoWriter();
   for (const { id, remainingTtl, grantedAt } of checkpoints.toReversed()) {
     const end = writer.length;

@@ -5,28 +5,16 @@
 
 import type { Bytes } from '../base/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
+import type { MemberAttributesRequest, MemberUpdateRequest } from '../machine/index.ts';
 import { decodeMessage, encodeMessage, uint64Of } from './generated.ts';
 
-export interface MemberAttributesOperation {
-  readonly kind: 'memberAttributes';
-  readonly id: bigint;
-  readonly name: string;
-  readonly clientUrls: readonly string[];
-}
-
-export interface MemberUpdateOperation {
-  readonly kind: 'memberUpdate';
-  readonly id: bigint;
-  readonly peerUrls: readonly string[];
-}
-
-export function encodeMemberAttributes({ id, name, clientUrls }: MemberAttributesOperation): Bytes {
+export function encodeMemberAttributes({ id, name, clientUrls }: MemberAttributesRequest): Bytes {
   const attributes = { name, client_urls: clientUrls };
   return encodeMessage(pb.ClusterMemberAttrSetRequest, { member_ID: id, member_attributes: attributes });
 }
 
 /** Throws ProtocolError. */
-export function decodeMemberAttributes(bytes: Bytes): MemberAttributesOperation {
+export function decodeMemberAttributes(bytes: Bytes): MemberAttributesRequest {
   const { member_ID: id, member_attributes: attributes } = decodeMessage(pb.ClusterMemberAttrSetRequest, bytes);
   return {
     kind: 'memberAttributes',
@@ -36,12 +24,12 @@ export function decodeMemberAttributes(bytes: Bytes): MemberAttributesOperation 
   };
 }
 
-export function encodeMemberUpdate({ id, peerUrls }: MemberUpdateOperation): Bytes {
+export function encodeMemberUpdate({ id, peerUrls }: MemberUpdateRequest): Bytes {
   return encodeMessage(pb.MemberUpdateRequest, { ID: id, peerURLs: peerUrls });
 }
 
 /** Throws ProtocolError. */
-export function decodeMemberUpdate(bytes: Bytes): MemberUpdateOperation {
+export function decodeMemberUpdate(bytes: Bytes): MemberUpdateRequest {
   const { ID: id, peerURLs: peerUrls } = decodeMessage(pb.MemberUpdateRequest, bytes);
   return { kind: 'memberUpdate', id: uint64Of(id), peerUrls };
 }

@@ -1,7 +1,9 @@
 /** The messages on the streams between members: PeerFrame, PeerAck and SnapshotChunk of proto/peer.proto. */
 
 import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
+import { watchraftpb as pb } from '../gen/etcd.js';
 import type { Message } from '../raft/index.ts';
+import { decodeMessage, encodeMessage, uint64Of } from './generated.ts';
 import { ProtoReader } from './proto-reader.ts';
 import { joined, PART_BYTES_MIN, ProtoWriter } from './proto-writer.ts';
 import { decodeRaftMessage, encodeRaftMessage } from './raft-message.ts';
@@ -33,43 +35,18 @@ export interface SnapshotChunk {
   readonly last: boolean;
 }
 
-/** Writes field 1 of each message that can begin a stream. */
-export function writeHello(writer: ProtoWriter, hello: PeerHello): void {
-  const end = writer.length;
-  writer.boolField(6, hello.emptyLog === true);
-  for (const url of (hello.urls ?? []).toReversed()) writer.bytesField(5, Buffer.from(url));
-  writer.numberField(4, hello.protocol);
-  writer.bigintField(3, hello.to);
-  writer.bigintField(2, hello.from);
-  writer.bigintField(1, hello.clusterId);
-  writer.messageField(1, end);
+/** The fields of the generated class. */
+export function helloFields({ clusterId, emptyLog, ...rest }: PeerHello): Record<string, unknown> {
+  return { ...rest, cluster_id: clusterId, empty_log: emptyLog };
 }
 
-/** Throws ProtocolError. */
-export function readHello(bytes: Bytes): PeerHello {
-  let clusterId = 0n;
-  let from = 0n;
-  let to = 0n;
-  let protocol = 0;
-  let emptyLog = false;
-  const urls: string[] = [];
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) clusterId = reader.uint64();
-    else if (reader.field === 2) from = reader.uint64();
-    else if (reader.field === 3) to = reader.uint64();
-    else if (reader.field === 4) protocol = reader.number();
-    else if (reader.field === 5) urls.push(reader.text());
-    else if (reader.field === 6) emptyLog = reader.bool();
-    else reader.skip();
-  }
+export function helloOf({ cluster_id, from, to, protocol, urls, empty_log }: pb.PeerHello.$Properties): PeerHello {
+  const ids = { clusterId: uint64Of(cluster_id), from: uint64Of(from), to: uint64Of(to) };
   return {
-    clusterId,
-    from,
-    to,
-    protocol,
-    ...(urls.length === 0 ? {} : { urls }),
-    ...(emptyLog ? { emptyLog } : {}),
+    ...ids,
+    protocol: protocol ?? 0,
+    ...(urls?.length ? { urls } : {}),
+    ...(empty_log ? { emptyLog: true } : {}),
   };
 }
 
@@ -91,7 +68,7 @@ export function encodePeerFrame(frame: EncodedMessages): Bytes {
   writer.boolField(4, frame.quiet === true);
   for (let at = messages.length - 1; at >= 0; at--) writer.bytesField(3, messages[at] as Bytes);
   writer.numberField(2, frame.number);
-  if (frame.hello !== undefined) writeHello(writer, frame.hello);
+  if (frame.hello !== undefined) writer.bytesField(1, encodeMessage(pb.PeerHello, helloFields(frame.hello)));
   return joined(writer.finish());
 }
 
@@ -103,7 +80,7 @@ export function decodePeerFrame(bytes: Bytes): PeerFrame {
   const messages: Message[] = [];
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
-    if (reader.field === 1) hello = readHello(reader.bytes());
+    if (reader.field === 1) hello = helloOf(decodeMessage(pb.PeerHello, reader.bytes()));
     else if (reader.field === 2) number = reader.number();
     else if (reader.field === 3) messages.push(decodeRaftMessage(reader.bytes()));
     else if (reader.field === 4) quiet = reader.bool();
@@ -136,7 +113,7 @@ export function encodeSnapshotChunk(chunk: Partial<SnapshotChunk>): Bytes {
   writer.numberField(4, crc);
   writer.bytesField(3, data);
   if (message !== undefined) writer.bytesField(2, encodeRaftMessage(message));
-  if (hello !== undefined) writeHello(writer, hello);
+  if (hello !== undefined) writer.bytesField(1, encodeMessage(pb.PeerHello, helloFields(hello)));
   return joined(writer.finish());
 }
 
@@ -149,7 +126,7 @@ export function decodeSnapshotChunk(bytes: Bytes): SnapshotChunk {
   let last = false;
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
-    if (reader.field === 1) hello = readHello(reader.bytes());
+    if (reader.field === 1) hello = helloOf(decodeMessage(pb.PeerHello, reader.bytes()));
     else if (reader.field === 2) message = decodeRaftMessage(reader.bytes());
     else if (reader.field === 3) data = reader.bytes();
     else if (reader.field === 4) crc = reader.number();

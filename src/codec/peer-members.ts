@@ -5,16 +5,10 @@
 
 import type { Bytes } from '../base/index.ts';
 import { watchraftpb as pb } from '../gen/etcd.js';
+import type { ClusterMember } from '../machine/index.ts';
 import { decodeMessage, encodeMessage, uint64Of } from './generated.ts';
 
-export interface PeerMember {
-  readonly id: bigint;
-  /** Empty until the member has started once. */
-  readonly name: string;
-  readonly peerUrls: readonly string[];
-  readonly clientUrls: readonly string[];
-  readonly isLearner: boolean;
-}
+export type PeerMember = Omit<ClusterMember, 'replacement'>;
 
 export interface PeerMembers {
   readonly clusterId: bigint;

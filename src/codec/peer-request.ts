@@ -12,9 +12,7 @@ import { type Bytes, bytesOf, type Key, keyOf, unreachable } from '../base/index
 import { watchraftpb as pb } from '../gen/etcd.js';
 import { decodeMessage, encodeMessage, int64Of, numberOf } from './generated.ts';
 import { type MemberReport, reportFields, reportOf } from './member-report.ts';
-import { type PeerHello, readHello, writeHello } from './peer-frame.ts';
-import { ProtoReader } from './proto-reader.ts';
-import { joined, ProtoWriter } from './proto-writer.ts';
+import { helloFields, helloOf, type PeerHello } from './peer-frame.ts';
 
 export type PeerLeaseRequest =
   | { readonly kind: 'renewLeases'; readonly ids: readonly bigint[] }
@@ -57,23 +55,13 @@ export interface AddressedRequest {
 }
 
 export function encodeAddressedRequest({ hello, body }: AddressedRequest): Bytes {
-  const writer = new ProtoWriter();
-  writer.bytesField(2, body);
-  if (hello !== undefined) writeHello(writer, hello);
-  return joined(writer.finish());
+  return encodeMessage(pb.PeerRequest, { hello: hello && helloFields(hello), body });
 }
 
 /** Throws ProtocolError, like all decoders here. */
 export function decodeAddressedRequest(bytes: Bytes): AddressedRequest {
-  let hello: PeerHello | undefined;
-  let body = bytes.subarray(0, 0);
-  const reader = new ProtoReader(bytes);
-  while (reader.next()) {
-    if (reader.field === 1) hello = readHello(reader.bytes());
-    else if (reader.field === 2) body = reader.bytes();
-    else reader.skip();
-  }
-  return { hello, body };
+  const { hello, body } = decodeMessage(pb.PeerRequest, bytes);
+  return { hello: hello ? helloOf(hello) : undefined, body };
 }
 
 export function encodePeerRequest(request: PeerRequest): Bytes {

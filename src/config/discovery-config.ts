@@ -71,10 +71,7 @@ function credentials(settings: Settings): ClusterDiscovery['credentials'] {
 }
 
 function tls(settings: Settings): DiscoveryTls | undefined {
-  const file = (flag: string): FlagFile | undefined => {
-    const path = settings.text(flag);
-    return path === '' ? undefined : { flag, path };
-  };
+  const file = (flag: string): FlagFile | undefined => settings.file(flag);
   const files = { trustedCas: file('discovery-cacert'), cert: file('discovery-cert'), key: file('discovery-key') };
   const verifies = !settings.boolean('discovery-insecure-skip-tls-verify');
   const isWanted =

@@ -2,16 +2,9 @@
 
 import { resolve } from 'node:path';
 import { type Key, keyOf, LOG_LEVELS, type LogLevel } from '../base/index.ts';
-import type { LogRotation } from '../ops/index.ts';
+import type { LoggerOptions, LogRotation } from '../ops/index.ts';
 import { ConfigError } from './flags/note.ts';
 import type { Settings } from './flags/settings.ts';
-
-export interface LogConfig {
-  readonly level: LogLevel;
-  readonly format: 'json' | 'console';
-  readonly outputs: readonly string[];
-  readonly rotation: LogRotation | undefined;
-}
 
 export interface AuditConfig {
   readonly path: string;
@@ -25,7 +18,7 @@ const MEGABYTE = 1024 * 1024;
 const MEGABYTES_DEFAULT = 100;
 
 /** Throws ConfigError. */
-export function logConfig(settings: Settings): LogConfig {
+export function logConfig(settings: Settings): LoggerOptions {
   const logger = settings.text('logger');
   // capnslog is etcd 3.4's older format.
   if (logger !== 'zap' && logger !== 'capnslog') throw new ConfigError(`unknown logger option "${logger}"`);

@@ -1,6 +1,7 @@
 /** The configuration of a server: typed, checked, with every default filled in. */
 
-import type { RepairSettings } from '../node/index.ts';
+import type { AutoCompactionMode, RepairSettings } from '../node/index.ts';
+import type { LoggerOptions } from '../ops/index.ts';
 import type { WireKind } from '../wire/index.ts';
 import { type AuthConfig, authConfig, authNotes } from './auth-config.ts';
 import { type DiscoveryConfig, discoveryConfig } from './discovery-config.ts';
@@ -8,7 +9,7 @@ import { durationOf } from './flags/amount.ts';
 import { ConfigError, type Note } from './flags/note.ts';
 import type { Settings } from './flags/settings.ts';
 import { type MemberUrl, parseUrl, partsOf, ValueError } from './flags/url.ts';
-import { type AuditConfig, auditConfig, type LogConfig, logConfig } from './log-config.ts';
+import { type AuditConfig, auditConfig, logConfig } from './log-config.ts';
 import { checkTls, type TlsConfig, tlsConfig, tlsNotes } from './tls-config.ts';
 
 export interface ServerConfig {
@@ -49,7 +50,7 @@ export interface ServerConfig {
   readonly streamsMax: number;
   readonly wire: WireKind;
   readonly keepalive: KeepaliveConfig;
-  readonly autoCompaction: AutoCompactionConfig | undefined;
+  readonly autoCompaction: AutoCompactionMode | undefined;
   /** 0: never. */
   readonly corruptCheckMs: number;
   readonly compactionBatchRevisionsMax: number;
@@ -74,7 +75,7 @@ export interface ServerConfig {
   /** The name in a client's certificate is its user. */
   readonly usesCertificates: boolean;
   readonly console: ConsoleMode;
-  readonly log: LogConfig;
+  readonly log: LoggerOptions;
   /** Undefined without --audit-log. */
   readonly audit: AuditConfig | undefined;
 }
@@ -91,10 +92,6 @@ interface KeepaliveConfig {
   readonly intervalMs: number;
   readonly timeoutMs: number;
 }
-
-type AutoCompactionConfig =
-  | { readonly mode: 'revision'; readonly keepRevisions: number }
-  | { readonly mode: 'periodic'; readonly retentionMs: number };
 
 const ELECTION_MS_MAX = 50_000;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
@@ -297,7 +294,7 @@ export function parseInitialCluster(text: string): InitialMember[] {
   return Array.from(urls, ([name, peerUrls]) => ({ name, peerUrls: peerUrls.sort() }));
 }
 
-function autoCompaction(settings: Settings): AutoCompactionConfig | undefined {
+function autoCompaction(settings: Settings): AutoCompactionMode | undefined {
   const mode = settings.text('auto-compaction-mode').toLowerCase() || 'periodic';
   const retention = settings.text('auto-compaction-retention') || '0';
   if (mode !== 'periodic' && mode !== 'revision') throw new ConfigError(`unknown auto-compaction-mode "${mode}"`);

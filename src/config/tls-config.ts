@@ -51,10 +51,7 @@ export function tlsConfig(settings: Settings): TlsConfig {
 
 function portTls(settings: Settings, side: 'client' | 'peer'): PortTlsConfig {
   const prefix = side === 'peer' ? 'peer-' : '';
-  const file = (flag: string): FlagFile | undefined => {
-    const path = settings.text(flag);
-    return path === '' ? undefined : { flag, path };
-  };
+  const file = (flag: string): FlagFile | undefined => settings.file(flag);
   const cert = file(`${prefix}cert-file`);
   const key = file(`${prefix}key-file`);
   const shared = { trustedCas: file(`${prefix}trusted-ca-file`), revoked: file(`${side}-crl-file`) };

@@ -96,10 +96,6 @@ export class Leases {
     return this.#keys.keysOf(id);
   }
 
-  leaseOf(key: Key): bigint {
-    return this.#keys.leaseOf(key) ?? NO_LEASE;
-  }
-
   /** Throws RequestError: leaseNotFound for id 0, leaseTtlTooLarge, leaseExists. */
   grant(id: bigint, ttl: number, grantedAt = 0): Lease {
     if (id === NO_LEASE) throw new RequestError('leaseNotFound');

@@ -46,6 +46,7 @@ export interface MemberUpdateRequest {
 
 export interface LeaseGrantRequest {
   readonly kind: 'leaseGrant';
+  /** In a client's request, 0n lets the proposer choose one. */
   readonly id: bigint;
   /** Seconds. */
   readonly ttl: number;
@@ -54,7 +55,7 @@ export interface LeaseGrantRequest {
 export interface LeaseRevokeRequest {
   readonly kind: 'leaseRevoke';
   readonly id: bigint;
-  /** Only the lease that this entry granted; undefined for any lease with the id. */
+  /** The index of the entry that granted the lease: a later lease with the same id is kept. Undefined: any lease. */
   readonly grantedAt?: number | undefined;
 }
 

@@ -10,10 +10,10 @@
  * behind the log's beginning.
  */
 
-import { type Clock, type Failpoints, type Logger, type Prng } from '../base/index.ts';
+import type { Prng } from '../base/index.ts';
 import { raftId } from '../codec/index.ts';
 import { type ClusterMember, CONFIGURATION_STATE, type Membership } from '../machine/index.ts';
-import type { PeerAddress, PeerTransport } from '../peer/index.ts';
+import type { PeerTransport } from '../peer/index.ts';
 import { LIMITS_DEFAULT, Raft, type Stored } from '../raft/index.ts';
 import { BackendCorruptError, BackendFailedError, type DataDirectory, type Wal } from '../storage/index.ts';
 import { WatchableStore } from '../watch/index.ts';
@@ -29,7 +29,7 @@ import { MemberReports } from './membership/member-reports.ts';
 import { type PeerEndpoint, type PeerHandlers, peerEndpoint } from './membership/peer-endpoint.ts';
 import { handlePeerRequest } from './membership/peer-requests.ts';
 import { Node, type StopOptions } from './node.ts';
-import type { NodeIdentity, NodeObserver, NodeSettings } from './node-parts.ts';
+import type { NodeParts } from './node-parts.ts';
 import type { StoredPart } from './quota/disk-space.ts';
 import { handleRejoin } from './repair/rejoin-service.ts';
 import { startRepairs } from './repair/repairs.ts';
@@ -48,23 +48,16 @@ export interface DiskFailure {
   spaceChanged(of: StoredPart, isShort: boolean): void;
 }
 
-export interface BootOptions {
-  /** The ids are for a first start. A member with a log takes its ids from there. */
-  readonly identity: NodeIdentity;
-  readonly settings: NodeSettings;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly observer: NodeObserver;
+/** The parts of a node that boot() makes. */
+type MadeParts = 'directory' | 'state' | 'watchable' | 'transport' | 'exclusions' | 'savedIndex' | 'log';
+
+/** The ids in `identity` are for a first start. A member with a log takes its ids from there. */
+export interface BootOptions extends Omit<NodeParts, MadeParts> {
   /** Opens the log and the store, which report to `listener`. */
   readonly open: (listener: DiskFailure) => Promise<DataDirectory>;
-  readonly firstProposalId: number;
   /** The first members of a new cluster, the same on each of them. Empty if this member joins a running cluster. */
   readonly firstMembers: readonly ClusterMember[];
-  /** Peers that were configured, until the log names the members. */
-  readonly peers: readonly PeerAddress[];
   readonly network: (end: PeerEndpoint) => Promise<PeerNetwork>;
-  readonly tickMs: number;
-  readonly electionTicks: number;
   readonly catchUpEntries: number;
   readonly catchUpBytesMax?: number;
   /** Shortens the wait for the first election (--initial-election-tick-advance). */
@@ -72,8 +65,6 @@ export interface BootOptions {
   /** Removes the lost other members and continues alone (--force-new-cluster). */
   readonly forceNewCluster?: boolean;
   readonly prng: Prng;
-  readonly fatal: (error: Error) => void;
-  readonly failpoints?: Failpoints | undefined;
 }
 
 /** A running member. */

@@ -1,7 +1,7 @@
 /** The member as the services see it. */
 
 import type { Author, AuthStore } from '../auth/index.ts';
-import type { Bytes, Clock, ErrorCode, KeysInOrder } from '../base/index.ts';
+import { type Bytes, type Clock, type ErrorCode, type KeysInOrder, RequestError } from '../base/index.ts';
 import type { InternalKind, LeaseTtl } from '../codec/index.ts';
 import type { Leases } from '../lease/index.ts';
 import type {
@@ -47,6 +47,16 @@ export type Outcome =
       readonly result: Exclude<MachineResult, CompactionStarted | AuthResult> | CompactionResult | AuthOutcome;
     }
   | { readonly ok: false; readonly error: ErrorCode };
+
+type Result = (Outcome & { readonly ok: true })['result'];
+
+/** The result of an entry, which must be of one of these kinds. Throws RequestError if the entry was rejected. */
+export function resultOf<Kind extends Result['kind']>(outcome: Outcome, ...kinds: Kind[]): Result & { kind: Kind } {
+  if (!outcome.ok) throw new RequestError(outcome.error);
+  const { result } = outcome;
+  if (!kinds.includes(result.kind as Kind)) throw new Error(`a request came to a result of kind ${result.kind}`);
+  return result as Result & { kind: Kind };
+}
 
 export interface CompactionResult {
   readonly kind: 'compaction';

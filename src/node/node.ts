@@ -350,7 +350,6 @@ export class Node implements Member, LogOwner {
       proposer: this.#proposer,
       readIndex: () => this.readIndex(),
       isStopped: () => this.#stopped,
-      failpoints: this.#parts.failpoints,
     });
     this.#isPublished = true;
   }
@@ -520,27 +519,23 @@ export class Node implements Member, LogOwner {
   }
 
   #newLeaseKeeper(): LeaseKeeper {
-    const { clock, electionTicks, failpoints, logger, state, tickMs } = this.#parts;
+    const { electionTicks, state, tickMs } = this.#parts;
     return new LeaseKeeper({
-      clock,
-      logger,
+      ...this.#parts,
       log: this.log,
       proposer: this.#proposer,
       reader: this.#reader,
       leases: () => state.machine.leases,
       extensionMs: electionTicks * tickMs,
-      failpoints,
     });
   }
 
   #newLeaseCalls(): LeaseCalls {
-    const { clock, electionTicks, firstProposalId, logger, settings, state, tickMs, transport } = this.#parts;
+    const { electionTicks, firstProposalId, settings, state, tickMs } = this.#parts;
     return new LeaseCalls({
-      clock,
-      logger,
+      ...this.#parts,
       log: this.log,
       reader: this.#reader,
-      transport,
       keeper: this.leaseKeeper,
       propose: (proposal) => this.propose(proposal),
       // The first proposal id is random, as lease ids must be.

@@ -7,10 +7,8 @@
 import { promisify } from 'node:util';
 import type { Logger } from '../base/index.ts';
 
-type Environment = Readonly<Record<string, string | undefined>>;
-
 /** Never rejects: the member serves anyway. Does nothing if NOTIFY_SOCKET is not set. */
-export async function notifyReady(env: Environment, logger: Logger): Promise<void> {
+export async function notifyReady(env: Readonly<NodeJS.ProcessEnv>, logger: Logger): Promise<void> {
   const path = env['NOTIFY_SOCKET'] ?? '';
   if (path === '') return;
   // Loaded only here, because most members do without it.

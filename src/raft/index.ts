@@ -23,6 +23,7 @@ export {
 } from './message.ts';
 export type { ProgressState } from './progress.ts';
 export type { ProposeResult } from './proposal.ts';
+export { majority } from './quorum.ts';
 export { bootstrapped, JOINING, Raft } from './raft.ts';
 export type * from './ready.ts';
 export { REJECTIONS, type Rejection } from './rejection.ts';

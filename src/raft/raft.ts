@@ -320,7 +320,7 @@ export class Raft {
   }
 
   status(): RaftStatus {
-    const { id, term, vote, leader, log, configuration, configurations, standing } = this.#state;
+    const { id, term, vote, leader, log, configuration, standing } = this.#state;
     const progress = standing.role === 'leader' ? [...standing.progress] : [];
     return {
       id,
@@ -334,10 +334,9 @@ export class Raft {
       stable: log.stable,
       lastIndex: log.lastIndex,
       configuration,
-      configurationIndex: configurations.latestIndex,
       progress: progress
         .map(([id, { state, match, next, active, inflight }]) => {
-          return { id, state, match, next, active, inflightMessages: inflight.messages, inflightBytes: inflight.bytes };
+          return { id, state, match, next, active, inflightMessages: inflight.messages };
         })
         .sort((a, b) => (a.id < b.id ? -1 : 1)),
       transferee: standing.role === 'leader' ? standing.transfer?.target : undefined,

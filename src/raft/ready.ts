@@ -117,7 +117,6 @@ export interface MemberProgress {
   /** Heard from since the last check of the quorum. */
   readonly active: boolean;
   readonly inflightMessages: number;
-  readonly inflightBytes: number;
 }
 
 /** A member's state, for status requests, metrics and traces. */
@@ -133,7 +132,6 @@ export interface RaftStatus {
   readonly stable: number;
   readonly lastIndex: number;
   readonly configuration: Configuration;
-  readonly configurationIndex: number;
   /** On the leader: all members including itself, sorted by id. Empty on others. */
   readonly progress: readonly MemberProgress[];
   readonly transferee: MemberId | undefined;

@@ -24,7 +24,7 @@ import {
   writeHeader,
 } from '../codec/index.ts';
 import { authpb, etcdserverpb as pb } from '../gen/etcd.js';
-import type { AuthOutcome, Member, Proposal } from '../node/index.ts';
+import { type Member, type Proposal, resultOf } from '../node/index.ts';
 import { Slices } from '../scheduler/index.ts';
 import { BOLT_KEY_BYTES_MAX } from '../snapshot/index.ts';
 import { type CallContext, CallError, type UnaryHandler } from '../wire/index.ts';
@@ -165,7 +165,7 @@ class AuthService {
     const request = encodeAuthenticate(checked.username, letters);
     const outcome = await this.#member.propose({ kind: 'authenticate', request, by: checked });
     if (!outcome.ok && outcome.error === 'oldAuthRevision') return undefined;
-    return `${letters}.${outcomeOf(outcome).index}`;
+    return `${letters}.${resultOf(outcome, 'auth').index}`;
   }
 
   #isCurrent({ authRevision }: { readonly authRevision: number }): boolean {
@@ -230,7 +230,7 @@ class AuthService {
 
   /** The response to a change is only a header. */
   async #change(proposal: Proposal): Promise<EncodedMessage> {
-    const { revision } = outcomeOf(await this.#member.propose(proposal));
+    const { revision } = resultOf(await this.#member.propose(proposal), 'auth');
     return encodeMessage(pb.AuthEnableResponse, { header: headerFields(this.#member, revision) });
   }
 }
@@ -249,10 +249,4 @@ function givenHash({ password, hashedPassword }: pb.IAuthUserChangePasswordReque
   const hash = Buffer.from(hashedPassword, 'base64').toString('latin1').trimEnd();
   if (!BCRYPT_HASH.test(hash)) throw new RequestError('invalidAuthManagement');
   return hash;
-}
-
-function outcomeOf(outcome: Awaited<ReturnType<Member['propose']>>): AuthOutcome {
-  if (!outcome.ok) throw new RequestError(outcome.error);
-  if (outcome.result.kind !== 'auth') throw new Error(`a change of auth came to ${outcome.result.kind}`);
-  return outcome.result;
 }

@@ -4,9 +4,8 @@
  *     put        decode -> check -> propose -> outcome -> encode
  */
 
-import { type Bytes, type Failpoints, RequestError } from '../base/index.ts';
+import type { Bytes, Failpoints } from '../base/index.ts';
 import {
-  type CompactionOperation,
   decodeCompaction,
   decodeDeleteRange,
   decodePut,
@@ -16,9 +15,9 @@ import {
   encodeHeader,
   listsOf,
 } from '../codec/index.ts';
-import { checkTxnRead } from '../machine/index.ts';
+import { type CompactionRequest, checkTxnRead } from '../machine/index.ts';
 import { mayWrite, type OperationResult } from '../mvcc/index.ts';
-import type { Member, Outcome, Proposal } from '../node/index.ts';
+import { type Member, type Outcome, type Proposal, resultOf } from '../node/index.ts';
 import type { CallContext } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerOf } from './header.ts';
@@ -64,8 +63,6 @@ function readAuthorizer({ member, callers }: KvOptions): AuthorizeRead {
   };
 }
 
-type Result = (Outcome & { readonly ok: true })['result'];
-
 class KvService {
   readonly #options: KvOptions;
   readonly #member: Member;
@@ -92,7 +89,7 @@ class KvService {
   }
 
   readonly #headerOnly = (outcome: Outcome): EncodedMessage =>
-    encodeHeader(headerOf(this.#member, resultOf(outcome).revision));
+    encodeHeader(headerOf(this.#member, resultOf(outcome, 'put').revision));
 
   async deleteRange(request: Bytes, call: CallContext): Promise<EncodedMessage> {
     const operation = decodeDeleteRange(request);
@@ -110,11 +107,9 @@ class KvService {
   }
 
   async compact(request: Bytes, call: CallContext): Promise<EncodedMessage> {
-    const operation: CompactionOperation = decodeCompaction(request);
-    const result = resultOf(
-      await this.#propose({ kind: 'compaction', request, by: this.#options.callers.of(call), caller: call }),
-    );
-    if (result.kind !== 'compaction') throw unexpected(result);
+    const operation: CompactionRequest = decodeCompaction(request);
+    const by = this.#options.callers.of(call);
+    const result = resultOf(await this.#propose({ kind: 'compaction', request, by, caller: call }), 'compaction');
     if (operation.physical) await result.removed;
     return encodeHeader(headerOf(this.#member, result.revision));
   }
@@ -128,8 +123,7 @@ class KvService {
       if (lists.length > 0) release = reads.retain(lists.map(({ view }) => view));
     };
     try {
-      const result = resultOf(await this.#propose({ ...proposal, applied }));
-      if (!isKvResult(result)) throw unexpected(result);
+      const result = resultOf(await this.#propose({ ...proposal, applied }), 'put', 'deleteRange', 'txn');
       const header = headerOf(this.#member, result.revision);
       const plan = new KvPlan(reads, listsOf(result), undefined, (written) => encodeFrames(header, result, written));
       // It retains the views itself if it needs more than this tick.
@@ -145,17 +139,6 @@ class KvService {
   }
 }
 
-/** The result of applying the entry. Throws its error if it was rejected. */
-function resultOf(outcome: Outcome): Result {
-  if (!outcome.ok) throw new RequestError(outcome.error);
-  return outcome.result;
-}
-
-function isKvResult(result: Result): result is OperationResult {
+function isKvResult(result: { readonly kind: string }): result is OperationResult {
   return result.kind === 'put' || result.kind === 'deleteRange' || result.kind === 'txn';
-}
-
-/** A result of a kind that does not fit the request: a bug in this server. */
-function unexpected(result: Result): Error {
-  return new Error(`a request came to a result of kind ${result.kind}`);
 }

@@ -13,7 +13,7 @@ import {
 } from '../base/index.ts';
 import { decodeMessage, type EncodedMessage, encodeMessage, uint64Of } from '../codec/index.ts';
 import { etcdserverpb as pb } from '../gen/etcd.js';
-import type { Alarm, Member, MemoryStatus, StoreReader } from '../node/index.ts';
+import { type Alarm, type Member, type MemoryStatus, resultOf, type StoreReader } from '../node/index.ts';
 import type { CallContext } from '../wire/index.ts';
 import type { Callers } from './auth/callers.ts';
 import { headerFields } from './header.ts';
@@ -88,9 +88,7 @@ const alarmFields = (one: Alarm): object => ({ memberID: one.memberId, alarm: AL
 /** Alarms belong to the cluster, so even listing them goes through the log. */
 async function alarm(member: Member, request: Bytes, by: Caller, call: CallContext): Promise<EncodedMessage> {
   const outcome = await member.propose({ kind: 'alarm', request, by, caller: call });
-  if (!outcome.ok) throw new RequestError(outcome.error);
-  if (outcome.result.kind !== 'alarm') throw new Error(`an alarm request came to ${outcome.result.kind}`);
-  const { alarms, revision } = outcome.result;
+  const { alarms, revision } = resultOf(outcome, 'alarm');
   return encodeMessage(pb.AlarmResponse, {
     header: headerFields(member, revision),
     alarms: alarms.map(alarmFields),

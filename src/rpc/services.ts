@@ -44,9 +44,8 @@ export function services(options: ServicesOptions): Methods {
     ['/etcdserverpb.Watch/Watch', options.watch],
   ]);
   // The recipes call the services above, past their guards.
-  const recipes = { methods, callers, watchable: options.watchable };
-  for (const [name, method] of lockMethods(member, recipes)) methods.set(name, method);
-  for (const [name, method] of electionMethods(member, recipes)) methods.set(name, method);
+  const recipes = { ...options, methods };
+  for (const [name, method] of [...lockMethods(recipes), ...electionMethods(recipes)]) methods.set(name, method);
   const interceptors = [preconditions(options), guard(member, callers)];
   for (const [name, method] of methods) methods.set(name, intercept(name, method, ...interceptors));
   // Learners serve health checks too.

@@ -6,7 +6,7 @@
 
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Clock, type Failpoints, type Logger, SeededPrng } from '../base/index.ts';
+import { type Clock, type Logger, SeededPrng } from '../base/index.ts';
 import { RealClock } from '../clock/index.ts';
 import { type Environment, quotaBytesOf, type ServerConfig } from '../config/index.ts';
 import {
@@ -15,7 +15,6 @@ import {
   boot,
   type DiskFailure,
   type Node,
-  type NodeIdentity,
   type NodeSettings,
   runWithRejoin,
   type Start,
@@ -202,18 +201,15 @@ interface MemberParts extends Omit<ClientServicesOptions, 'node' | 'reports'> {
 function bootMember(parts: MemberParts): Promise<BootedNode> {
   const { config, clock, logger, tls, metrics, failpoints, cluster, ending } = parts;
   const { identity } = cluster;
-  const data = (listener: DiskFailure): DataDirectoryOptions =>
-    dataOptions({ config, clock, logger, identity, metrics, listener, failpoints });
   const options: BootOptions = {
     ...cluster,
     settings: nodeSettings(config),
     clock,
     logger,
     observer: metrics.nodeObserver,
-    open: (listener) => openDataDirectory(data(listener)),
+    open: (listener) => openDataDirectory(dataOptions(parts, listener)),
     firstProposalId: randomInt(1, FIRST_PROPOSAL_ID_MAX),
-    network: (end) =>
-      openPeerPort({ config, clock, logger, tls, observer: metrics.metrics.peers, urls: identity.peerUrls, end }),
+    network: (end) => openPeerPort({ ...parts, observer: metrics.metrics.peers, urls: identity.peerUrls, end }),
     fastForward: config.fastForward,
     forceNewCluster: config.forceNewCluster,
     tickMs: config.heartbeatMs,
@@ -224,8 +220,8 @@ function bootMember(parts: MemberParts): Promise<BootedNode> {
     fatal: (error) => ending.fail(error),
     failpoints,
   };
-  const { openChannel } = tls;
-  return startRebuilding(() => boot(options), { config, clock, logger, openChannel, ending, data: data(NO_LISTENER) });
+  const data = dataOptions(parts, NO_LISTENER);
+  return startRebuilding(() => boot(options), { ...parts, openChannel: tls.openChannel, data });
 }
 
 /** Serves clients until the server ends. Rejects with the error that ends it, if there is one. */
@@ -289,18 +285,9 @@ function nodeSettings(config: ServerConfig): NodeSettings {
   };
 }
 
-interface DataOptions {
-  readonly config: ServerConfig;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly identity: NodeIdentity;
-  readonly metrics: MemberMetrics;
-  readonly listener: DiskFailure;
-  readonly failpoints: Failpoints | undefined;
-}
-
-function dataOptions(options: DataOptions): DataDirectoryOptions {
-  const { config, clock, logger, identity, metrics, listener, failpoints } = options;
+function dataOptions(parts: MemberParts, listener: DiskFailure): DataDirectoryOptions {
+  const { config, clock, logger, metrics, failpoints } = parts;
+  const { identity } = parts.cluster;
   return {
     disk: new NodeDisk({ syncs: !config.noFsync }),
     path: config.dataDirectory,

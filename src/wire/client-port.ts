@@ -65,11 +65,6 @@ export class ClientPort {
     return new ClientPort(options, grpc, http);
   }
 
-  /** Listens at one more address, with TLS if its policy is given. Rejects if the address is not available. */
-  listen(host: string, port: number, tls?: TlsPolicy): Promise<{ readonly port: number }> {
-    return this.listenAt({ host, port }, { tls });
-  }
-
   /** Listens at one more address or Unix socket. Rejects if it is not available. */
   async listenAt(address: ListenAddress, { tls, takesPlain, serves }: Entrance): Promise<{ readonly port: number }> {
     const mux = new PortMux({

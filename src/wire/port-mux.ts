@@ -73,12 +73,7 @@ export class PortMux {
     }
   }
 
-  /** Listens; port 0 takes any free one. Rejects if the address is not available. */
-  listen(host: string, port: number): Promise<{ readonly port: number }> {
-    return this.listenAt({ host, port });
-  }
-
-  /** Rejects if the address is not available. */
+  /** Port 0 takes any free one. Rejects if the address is not available. */
   async listenAt(address: ListenAddress): Promise<{ readonly port: number }> {
     return { port: await listenAt(this.#server, address) };
   }

@@ -39,6 +39,12 @@ export interface CallContext {
   onEnded(listener: () => void): void;
 }
 
+/** A context of this caller that is never cancelled, and never reports its end. */
+export function uncancelled(caller: Omit<CallContext, 'cancelled' | 'onCancelled' | 'onEnded'>): CallContext {
+  const { method, metadata, peer, commonName } = caller;
+  return { method, metadata, peer, commonName, cancelled: false, onCancelled() {}, onEnded() {} };
+}
+
 /**
  * Handles a unary call. Throws (or rejects with) a RequestError for a status of the table. Any other error becomes
  * Internal and is logged.

@@ -31,18 +31,18 @@ test('a key is attached to the lease of its last put, or to none', () => {
   leases.attach('b', 7n);
   expect(keys(leases, 7n)).toBe('a b');
   leases.attach('a', 8n);
-  expect([keys(leases, 7n), keys(leases, 8n), leases.leaseOf('a')]).toEqual(['b', 'a', 8n]);
+  expect([keys(leases, 7n), keys(leases, 8n), new Map(leases.leased()).get('a')]).toEqual(['b', 'a', 8n]);
   leases.attach('a', 0n);
   leases.detach('b');
   leases.detach('c');
-  expect([keys(leases, 7n), keys(leases, 8n), leases.leaseOf('a')]).toEqual(['', '', 0n]);
+  expect([keys(leases, 7n), keys(leases, 8n), [...leases.leased()]]).toEqual(['', '', []]);
 });
 
 test('keys of a deleted lease are attached to none', () => {
   const leases = leasesOf(7n);
   leases.attach('a', 7n);
   leases.remove(7n);
-  expect(leases.leaseOf('a')).toBe(0n);
+  expect(new Map(leases.leased()).has('a')).toBe(false);
   expect(keys(leases, 7n)).toBe('');
   expect(() => leases.attach('a', 7n)).toThrow('lease 7');
 });

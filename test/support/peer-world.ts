@@ -204,7 +204,7 @@ export class PeerServer {
   }
 
   listen(port: number): Promise<{ readonly port: number }> {
-    return this.#mux.listen('127.0.0.1', port);
+    return this.#mux.listenAt({ host: '127.0.0.1', port });
   }
 
   /** Breaks every connection. */

@@ -81,13 +81,18 @@ export async function serveTls(options: ServeOptions): Promise<TlsPort> {
   const logger = new MemoryLogger();
   const rejected: RejectedConnection[] = [];
   const clientPort = await plainPort((one) => rejected.push(one), methods, wire);
-  const { port } = await clientPort.listen('127.0.0.1', 0, {
-    credentials: new TlsCredentials({ purpose: 'test', files, protocol, needsCurrentLists, clock, logger }),
-    clock,
-    requireCertificate: false,
-    allowed: { commonNames: [], hostnames: [] },
-    ...policy,
-  });
+  const { port } = await clientPort.listenAt(
+    { host: '127.0.0.1', port: 0 },
+    {
+      tls: {
+        credentials: new TlsCredentials({ purpose: 'test', files, protocol, needsCurrentLists, clock, logger }),
+        clock,
+        requireCertificate: false,
+        allowed: { commonNames: [], hostnames: [] },
+        ...policy,
+      },
+    },
+  );
   return { port, rejected, logger, [Symbol.asyncDispose]: () => clientPort.close(0) };
 }
 

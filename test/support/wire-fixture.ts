@@ -79,7 +79,7 @@ export class WireFixture {
       ...options,
     });
     const mux = new PortMux({ grpc: (socket) => server.accept(socket), http: (socket) => socket.destroy() });
-    const { port } = await mux.listen('127.0.0.1', 0);
+    const { port } = await mux.listenAt({ host: '127.0.0.1', port: 0 });
     const client = new WireClient(port);
     this.atEnd(async () => {
       client.close();

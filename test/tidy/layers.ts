@@ -10,7 +10,8 @@
  *     node
  *     peer  snapshot
  *     storage  wire  ops
- *     machine  codec  tls
+ *     codec  tls
+ *     machine
  *     raft  mvcc  watch  lease  auth         watch -> mvcc is the one import on a level
  *     tree  clock  scheduler  failover
  *     base  gen
@@ -26,7 +27,8 @@ const LEVELS: readonly (readonly string[])[] = [
   ['base', 'gen'],
   ['tree', 'clock', 'failover', 'scheduler'],
   ['raft', 'mvcc', 'watch', 'lease', 'auth'],
-  ['machine', 'codec', 'tls'],
+  ['machine'],
+  ['codec', 'tls'],
   ['storage', 'wire', 'ops'],
   ['peer', 'snapshot'],
   ['node'],

@@ -264,7 +264,7 @@ describe('a client without TLS', () => {
 test('a TLS client on a plain port is disconnected and reported', async () => {
   const rejected: unknown[] = [];
   const port = await plainPort((one) => rejected.push(one));
-  const { port: number } = await port.listen('127.0.0.1', 0);
+  const { port: number } = await port.listenAt({ host: '127.0.0.1', port: 0 }, {});
   await expect(dial(number)).rejects.toThrow();
   expect(rejected).toMatchObject([{ error: 'TLS on a port that does not speak it' }]);
   expect(await requestPlain(number, 'GET /hello HTTP/1.0\r\n\r\n')).toMatch(/hello$/);

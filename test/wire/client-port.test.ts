@@ -44,7 +44,7 @@ async function serve(
     },
     http: { routes, exchanges, onError, ...(held && { held }) },
   });
-  const { port } = await clientPort.listen('127.0.0.1', 0);
+  const { port } = await clientPort.listenAt({ host: '127.0.0.1', port: 0 }, {});
   cleanups.push(() => clientPort.close(0));
   return { port, clientPort, errors };
 }
@@ -208,12 +208,12 @@ test('the memory of unread responses is bounded for all clients together', async
 
 test('a port that is taken is an error', async () => {
   const { port, clientPort } = await serve(hello);
-  await expect(clientPort.listen('127.0.0.1', port)).rejects.toThrow('EADDRINUSE');
+  await expect(clientPort.listenAt({ host: '127.0.0.1', port }, {})).rejects.toThrow('EADDRINUSE');
 });
 
 test('a silent client is disconnected', async () => {
   const mux = new PortMux({ grpc: (socket) => socket.destroy(), http: (socket) => socket.destroy(), sniffMsMax: 50 });
-  const { port } = await mux.listen('127.0.0.1', 0);
+  const { port } = await mux.listenAt({ host: '127.0.0.1', port: 0 });
   cleanups.push(() => mux.close());
   const silent = net.connect(port, '127.0.0.1');
   await once(silent, 'close');
@@ -228,7 +228,7 @@ test('connections beyond the limit are disconnected and reported', async () => {
   const take = (socket: net.Socket): void => void accepted.push(socket);
   const onRejected = ({ error }: { readonly error: string }): void => void rejected.push(error);
   const mux = new PortMux({ grpc: take, http: take, connectionsMax: 2, onRejected });
-  const { port } = await mux.listen('127.0.0.1', 0);
+  const { port } = await mux.listenAt({ host: '127.0.0.1', port: 0 });
   cleanups.push(() => mux.close());
   const open = async (): Promise<net.Socket> => {
     const socket = net.connect(port, '127.0.0.1');

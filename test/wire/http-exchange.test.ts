@@ -18,7 +18,7 @@ async function serve(idleMsMax = 600_000): Promise<{ open: Set<HttpExchange>; se
   const exchanges = new Map([['/open', keep]]);
   const server = new HttpServer({ routes: new Map(), exchanges, onError: () => expect.unreachable(), idleMsMax });
   const mux = new PortMux({ grpc: (socket) => socket.destroy(), http: (socket) => server.accept(socket) });
-  const { port } = await mux.listen('127.0.0.1', 0);
+  const { port } = await mux.listenAt({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => mux.close().then(() => server.close(0)));
   const send = (text: string): Socket => {
     const socket = connect(port, '127.0.0.1').resume();

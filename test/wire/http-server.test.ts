@@ -9,7 +9,7 @@ test('a client whose header never ends gets an error and is disconnected', async
     headerMsMax: 100,
   });
   const mux = new PortMux({ grpc: (socket) => socket.destroy(), http: (socket) => server.accept(socket) });
-  const { port } = await mux.listen('127.0.0.1', 0);
+  const { port } = await mux.listenAt({ host: '127.0.0.1', port: 0 });
   const socket = connect(port, '127.0.0.1');
   socket.write('GET /hello HTTP/1.1\r\nhost: here\r\nx: ');
   let received = '';
@@ -39,7 +39,7 @@ test('a probe may end in a slash or use HEAD, and long responses are compressed 
     onError: (_, error) => expect.unreachable(String(error)),
   });
   const mux = new PortMux({ grpc: (socket) => socket.destroy(), http: (socket) => server.accept(socket) });
-  const { port } = await mux.listen('127.0.0.1', 0);
+  const { port } = await mux.listenAt({ host: '127.0.0.1', port: 0 });
   const send = (method: string, coding: string): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}/metrics/`, { method, headers: { 'accept-encoding': coding, connection: 'close' } });
   try {

@@ -104,7 +104,7 @@ async function guarded(access: HttpAccess): Promise<(headers: Record<string, str
   const server = new HttpServer({ routes, access, onError: (_, error) => expect.unreachable(String(error)) });
   const mux = new PortMux({ grpc: (socket) => socket.destroy(), http: (socket) => server.accept(socket) });
   ports.push(mux, server);
-  const { port } = await mux.listen('127.0.0.1', 0);
+  const { port } = await mux.listenAt({ host: '127.0.0.1', port: 0 });
   return (headers) =>
     new Promise((resolve, reject) => {
       const sent = request({ host: '127.0.0.1', port, path: '/hello', agent: false, headers }, (response) => {

@@ -3,6 +3,7 @@
  * line has precedence over the environment. A configuration file is used alone.
  */
 
+import type { FlagFile } from '../../tls/index.ts';
 import type { Flag } from './flag.ts';
 import { FLAGS } from './flag-table.ts';
 import { type FlagValue, parseValue } from './flag-value.ts';
@@ -53,6 +54,12 @@ export class Settings {
   /** A list without empty entries: 'a,' is one name. */
   names(name: string): readonly string[] {
     return this.list(name).filter((entry) => entry !== '');
+  }
+
+  /** A path with its flag; undefined if it is empty. */
+  file(flag: string): FlagFile | undefined {
+    const path = this.text(flag);
+    return path === '' ? undefined : { flag, path };
   }
 
   urls(name: string): readonly MemberUrl[] {

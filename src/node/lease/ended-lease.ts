@@ -1,7 +1,7 @@
 /** Describes the end of a lease that has just been applied. */
 
 import { type Key, STEP_RECORDS } from '../../base/index.ts';
-import type { LeaseRevokeOperation } from '../../codec/index.ts';
+import type { LeaseRevokeRequest } from '../../machine/index.ts';
 import type { RevisionEvents, Store } from '../../mvcc/index.ts';
 
 export interface EndedLease {
@@ -16,7 +16,7 @@ export interface EndedLease {
 }
 
 /** The events of a large revision are only in the store. */
-export function endedLease(request: LeaseRevokeOperation, events: RevisionEvents, store: Store): EndedLease {
+export function endedLease(request: LeaseRevokeRequest, events: RevisionEvents, store: Store): EndedLease {
   const revision = store.currentRevision;
   const deleted = events?.length ?? store.operationsOf(revision);
   const first = events?.slice(0, STEP_RECORDS) ?? store.eventsOf(revision, 0, Math.min(deleted, STEP_RECORDS));

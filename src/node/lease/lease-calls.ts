@@ -21,7 +21,7 @@ import type { LeaseGrantResult } from '../../machine/index.ts';
 import type { PeerTransport } from '../../peer/index.ts';
 import { pause } from '../../scheduler/index.ts';
 import type { ReplicatedLog } from '../log/log.ts';
-import type { LeaseAccess, Outcome, Proposal } from '../member.ts';
+import { type LeaseAccess, type Outcome, type Proposal, resultOf } from '../member.ts';
 import type { Reader } from '../read/reader.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 
@@ -65,10 +65,7 @@ export class LeaseCalls implements LeaseAccess {
     if (ttl > LEASE_TTL_SECONDS_MAX) throw new RequestError('leaseTtlTooLarge');
     const granted = { id: id === NO_LEASE ? this.#newId() : id, ttl: Math.max(ttl, ttlSecondsMin) };
     const request = encodeLeaseGrant({ kind: 'leaseGrant', ...granted });
-    const outcome = await propose({ kind: 'leaseGrant', request, by, caller });
-    if (!outcome.ok) throw new RequestError(outcome.error);
-    if (outcome.result.kind !== 'leaseGrant') throw new Error(`a grant came to ${outcome.result.kind}`);
-    return outcome.result;
+    return resultOf(await propose({ kind: 'leaseGrant', request, by, caller }), 'leaseGrant');
   }
 
   /**
@@ -77,9 +74,7 @@ export class LeaseCalls implements LeaseAccess {
    */
   async revoke(id: bigint, by: Author, caller?: Proposal['caller']): Promise<number> {
     const request = encodeLeaseRevoke({ kind: 'leaseRevoke', id });
-    const outcome = await this.#options.propose({ kind: 'leaseRevoke', request, by, caller });
-    if (!outcome.ok) throw new RequestError(outcome.error);
-    return outcome.result.revision;
+    return resultOf(await this.#options.propose({ kind: 'leaseRevoke', request, by, caller }), 'lease').revision;
   }
 
   /**

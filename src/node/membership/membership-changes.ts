@@ -23,10 +23,10 @@ import {
   type Membership,
   type Replacement,
 } from '../../machine/index.ts';
-import { configurationOf, type MemberChange, type MemberId } from '../../raft/index.ts';
+import { configurationOf, type MemberChange, type MemberId, majority } from '../../raft/index.ts';
 import { pause } from '../../scheduler/index.ts';
 import type { RaftLog } from '../log/raft-log.ts';
-import type { Outcome } from '../member.ts';
+import { type MembershipAccess, resultOf } from '../member.ts';
 import type { Proposer } from '../propose/proposer.ts';
 
 /** How long a change waits for connections to a majority, which may take a moment after a start. */
@@ -66,7 +66,7 @@ interface Plan {
 /** Rejections that may pass: another change is in flight, or there is no leader. */
 const NOT_YET: ReadonlySet<ErrorCode> = new Set(['unhealthy', 'noLeader']);
 
-export class MembershipChanges {
+export class MembershipChanges implements MembershipAccess {
   readonly #options: MembershipChangesOptions;
 
   constructor(options: MembershipChangesOptions) {
@@ -117,7 +117,7 @@ export class MembershipChanges {
       if (!member.isLearner) fail('memberNotLearner');
       const voters = this.#voters();
       // A learner that has caught up has started.
-      const isSafe = this.#started(voters) + 1 >= quorumOf(voters.length + 1);
+      const isSafe = this.#started(voters) + 1 >= majority(voters.length + 1);
       if (this.#options.strict && !isSafe) fail('notEnoughStarted');
       return {
         changes: [{ kind: 'addVoter', id: raftId(id) }],
@@ -145,7 +145,7 @@ export class MembershipChanges {
   /** Rejects with RequestError memberNotFound, peerUrlExists. */
   async update(id: bigint, peerUrls: readonly string[]): Promise<void> {
     const request = encodeMemberUpdate({ kind: 'memberUpdate', id, peerUrls });
-    settled(await this.#options.proposer.propose({ kind: 'memberUpdate', request, by: 'member' }));
+    resultOf(await this.#options.proposer.propose({ kind: 'memberUpdate', request, by: 'member' }), 'membership');
   }
 
   /** Rejects with RequestError notLeader, badLeaderTransferee, timeout. */
@@ -220,7 +220,7 @@ export class MembershipChanges {
     if (!this.#options.strict) return;
     const started = this.#started(voters);
     if (started === 1 && voters.length === 1) return;
-    const quorum = quorumOf(voters.length + 1);
+    const quorum = majority(voters.length + 1);
     if (started < quorum) fail('notEnoughStarted');
     if (this.#connected(voters) < quorum) fail('unhealthy');
   }
@@ -228,7 +228,7 @@ export class MembershipChanges {
   /** A majority of the remaining voters must have started and be connected. */
   #checkRemoval(staying: readonly ClusterMember[]): void {
     if (!this.#options.strict) return;
-    const quorum = quorumOf(staying.length);
+    const quorum = majority(staying.length);
     if (this.#started(staying) < quorum) fail('notEnoughStarted');
     if (this.#connected(staying) < quorum) fail('unhealthy');
   }
@@ -257,7 +257,7 @@ export class MembershipChanges {
     const deadline = clock.now() + CONNECT_MS;
     for (;;) {
       const voters = this.#voters();
-      if (log.leader !== 0n || this.#connected(voters) >= quorumOf(voters.length)) return;
+      if (log.leader !== 0n || this.#connected(voters) >= majority(voters.length)) return;
       if (clock.now() >= deadline) fail('unhealthy');
       await pause(clock, LOOK_MS);
     }
@@ -292,16 +292,10 @@ export class MembershipChanges {
       const data = encodeMembershipChange({ proposal, added, removed });
       log.proposeConfiguration({ kind: 'change', changes, basis }, data, failed);
     });
-    settled(outcome);
+    resultOf(outcome, 'membership');
   }
 }
 
-const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
-
 function fail(code: ErrorCode): never {
   throw new RequestError(code);
-}
-
-function settled(outcome: Outcome): void {
-  if (!outcome.ok) fail(outcome.error);
 }

@@ -1,24 +1,21 @@
 /** What a member does at its start: it catches up with the leader, then publishes its name and client URLs. */
 
-import { type Clock, type Failpoints, type Logger, RequestError } from '../../base/index.ts';
+import { RequestError } from '../../base/index.ts';
 import { encodeMemberAttributes, raftId } from '../../codec/index.ts';
 import type { Membership } from '../../machine/index.ts';
+import { majority } from '../../raft/index.ts';
 import { pause } from '../../scheduler/index.ts';
-import type { NodeIdentity } from '../node-parts.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { Proposer } from '../propose/proposer.ts';
 
 /** Pause between attempts to find a leader. */
 const RETRY_MS = 100;
 
-export interface PublishOptions {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly identity: NodeIdentity;
+export interface PublishOptions extends Pick<NodeParts, 'clock' | 'logger' | 'identity' | 'failpoints'> {
   readonly membership: () => Membership;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly readIndex: () => Promise<void>;
   readonly isStopped: () => boolean;
-  readonly failpoints: Failpoints | undefined;
 }
 
 /**
@@ -58,7 +55,7 @@ export async function publishAttributes(options: PublishOptions): Promise<void> 
 /** Nothing for a member that does not know the others yet. */
 function neededFor(membership: Membership): { readonly needed?: string } {
   const voters = membership.list().filter(({ isLearner }) => !isLearner).length;
-  return voters === 0 ? {} : { needed: `${Math.floor(voters / 2) + 1} of ${voters} members that reach each other` };
+  return voters === 0 ? {} : { needed: `${majority(voters)} of ${voters} members that reach each other` };
 }
 
 const isSame = (some: readonly string[], others: readonly string[]): boolean =>

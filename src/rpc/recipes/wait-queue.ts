@@ -22,8 +22,9 @@ import {
   present,
   RequestError,
 } from '../../base/index.ts';
+import type { Member } from '../../node/index.ts';
 import { AUTO_WATCH_ID, PLAIN, type WatchableStore, type WatchReader, type WatchStream } from '../../watch/index.ts';
-import type { CallContext, Methods } from '../../wire/index.ts';
+import { type CallContext, type Methods, uncancelled } from '../../wire/index.ts';
 import type { Callers } from '../auth/callers.ts';
 import { byCreation, type FoundKeyValue, LocalServices } from './local-services.ts';
 
@@ -31,6 +32,7 @@ import { byCreation, type FoundKeyValue, LocalServices } from './local-services.
 const SESSION_SECONDS = 60;
 
 export interface RecipeOptions {
+  readonly member: Member;
   /** The server's own services, with the same guards as for clients. */
   readonly methods: Methods;
   readonly watchable: WatchableStore;
@@ -61,6 +63,7 @@ export class WaitQueue {
   readonly #watchable: WatchableStore;
   readonly #callers: Callers;
   readonly #call: CallContext;
+  /** For cleanup: the node drops the writes of a cancelled call. */
   readonly #uncancelled: CallContext;
 
   constructor(name: Key, { methods, watchable, callers }: RecipeOptions, call: CallContext) {
@@ -172,19 +175,6 @@ export class WaitQueue {
     const [found] = keyValues;
     return { revision, before: found === undefined ? undefined : keyOf(found.message.key ?? EMPTY_BYTES) };
   }
-}
-
-/** A context of the same caller that is never cancelled, for cleanup. The node drops the writes of a cancelled call. */
-function uncancelled({ method, metadata, peer, commonName }: CallContext): CallContext {
-  return {
-    method,
-    metadata,
-    peer,
-    commonName,
-    cancelled: false,
-    onCancelled: () => undefined,
-    onEnded: () => undefined,
-  };
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { lookup, resolveSrv } from 'node:dns/promises';
 import type { Clock, Logger } from '../../base/index.ts';
-import type { InitialMember, ServerConfig } from '../../config/index.ts';
+import type { ServerConfig } from '../../config/index.ts';
 import { membersInDns, type Resolver } from './srv-records.ts';
 
 export interface DiscoveryOptions {
@@ -22,30 +22,18 @@ const SYSTEM: Resolver = {
  * its own instead.
  */
 export async function discovered(config: ServerConfig, options: DiscoveryOptions): Promise<ServerConfig> {
-  if (config.discovery === undefined) return config;
-  const initialCluster = await membersOf(config, options);
+  const { discovery } = config;
+  if (discovery === undefined) return config;
+  const own = { name: config.name, peerUrls: config.advertisePeerUrls };
+  // The registry's code is loaded only if needed, because it contains a client for the whole API.
+  const initialCluster =
+    discovery.kind === 'dns'
+      ? await membersInDns(discovery, own, options.resolver ?? SYSTEM)
+      : await (await import('./registry.ts')).membersInRegistry({ ...options, discovery, own });
   const members = initialCluster.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`));
   options.logger.info('found the members of the cluster', { members });
   // The other members know this one by the URLs that they have found.
   const advertisePeerUrls =
     initialCluster.find(({ name }) => name === config.name)?.peerUrls ?? config.advertisePeerUrls;
   return { ...config, initialCluster, advertisePeerUrls };
-}
-
-async function membersOf(config: ServerConfig, options: DiscoveryOptions): Promise<readonly InitialMember[]> {
-  const { discovery, name, advertisePeerUrls } = config;
-  const own = { name, peerUrls: advertisePeerUrls };
-  switch (discovery?.kind) {
-    case undefined:
-      return config.initialCluster;
-    case 'dns':
-      return await membersInDns(discovery, own, options.resolver ?? SYSTEM);
-    case 'cluster': {
-      // Loaded only if needed, because it contains a client for the whole API.
-      const { membersInRegistry } = await import('./registry.ts');
-      return await membersInRegistry({ ...options, discovery, own });
-    }
-    default:
-      return discovery satisfies never;
-  }
 }

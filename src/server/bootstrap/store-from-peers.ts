@@ -5,14 +5,14 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Bytes, type Clock, type Logger, present } from '../../base/index.ts';
+import { type Bytes, present } from '../../base/index.ts';
 import { raftId, type WalMetadata } from '../../codec/index.ts';
-import type { ServerConfig } from '../../config/index.ts';
 import { CONFIGURATION_STATE } from '../../machine/index.ts';
 import { StoreCorruptError } from '../../mvcc/index.ts';
 import { fetchMembers, fetchState, helloTo, type OpenChannel } from '../../peer/index.ts';
 import { fromPeerSnapshot } from '../../snapshot/index.ts';
 import { BackendCorruptError, type DataDirectoryOptions, replaceStore } from '../../storage/index.ts';
+import type { ServerContext } from '../ports/member-tls.ts';
 import type { ShutdownReason } from '../shutdown-reason.ts';
 import { urlsOfOthers } from './new-cluster.ts';
 
@@ -24,10 +24,7 @@ const NO_PEERS_REMEDY: string =
   'If the cluster has other members, first try a start with all of them in --initial-cluster: ' +
   'the store is then rebuilt from one of them.';
 
-export interface RebuildOptions {
-  readonly config: ServerConfig;
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface RebuildOptions extends ServerContext {
   /** For calls to the other members. */
   readonly openChannel: OpenChannel;
   readonly ending: Pick<ShutdownReason, 'unless'>;
@@ -61,17 +58,20 @@ async function rebuild(others: readonly string[], options: RebuildOptions): Prom
   for (;;) {
     const problems: unknown[] = [];
     for (const url of others) {
-      const attempt = new RebuildAttempt(url, options);
+      let hasBegun = false;
       try {
         const { index } = await replaceStore(data, {
-          fetch: (own) => fromPeerSnapshot(attempt.state(own)),
+          fetch: (own) => {
+            hasBegun = true;
+            return fromPeerSnapshot(stateOf(url, own, options));
+          },
           confState: (state) => present(state.getState(CONFIGURATION_STATE), 'the configuration in a state'),
         });
         logger.info('rebuilt the store from another member', { url, 'applied-index': index });
         return;
       } catch (error) {
         // The problem is on this side: another member's response would not help.
-        if (!attempt.begun) throw error;
+        if (!hasBegun) throw error;
         problems.push(error);
       }
     }
@@ -81,25 +81,10 @@ async function rebuild(others: readonly string[], options: RebuildOptions): Prom
   }
 }
 
-class RebuildAttempt {
-  readonly #url: string;
-  readonly #options: RebuildOptions;
-  begun = false;
-
-  constructor(url: string, options: RebuildOptions) {
-    this.#url = url;
-    this.#options = options;
-  }
-
-  async *state({ clusterId, nodeId }: WalMetadata): AsyncGenerator<Bytes, void, undefined> {
-    this.begun = true;
-    const { clock, openChannel } = this.#options;
-    const { members } = await fetchMembers([this.#url], openChannel);
-    const to = present(
-      members.find(({ peerUrls }) => peerUrls.includes(this.#url)),
-      `the member at ${this.#url}`,
-    );
-    const hello = helloTo(raftId(to.id), { clusterId, memberId: raftId(nodeId) });
-    yield* fetchState(openChannel(this.#url), hello, clock);
-  }
+async function* stateOf(url: string, own: WalMetadata, { clock, openChannel }: RebuildOptions): AsyncGenerator<Bytes> {
+  const { members } = await fetchMembers([url], openChannel);
+  const to = members.find(({ peerUrls }) => peerUrls.includes(url));
+  const identity = { clusterId: own.clusterId, memberId: raftId(own.nodeId) };
+  const hello = helloTo(raftId(present(to, `the member at ${url}`).id), identity);
+  yield* fetchState(openChannel(url), hello, clock);
 }

@@ -4,7 +4,7 @@
  * its client port.
  */
 
-import type { Clock, Logger } from '../../base/index.ts';
+import type { Clock } from '../../base/index.ts';
 import type { MemberUrl, ServerConfig } from '../../config/index.ts';
 import type { StoreReader } from '../../node/index.ts';
 import { type Checks, httpRoutes } from '../../rpc/index.ts';
@@ -12,7 +12,7 @@ import type { TlsPolicy } from '../../tls/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
 import { HttpServer, type HttpServerOptions, PortMux } from '../../wire/index.ts';
 import { listenAll } from '../ports/listen.ts';
-import type { MemberTls } from '../ports/member-tls.ts';
+import type { MemberTls, PortContext } from '../ports/member-tls.ts';
 import type { MemberMetrics } from './member-metrics.ts';
 
 /** Watchers in /debug/watchers: those that lag most. */
@@ -26,11 +26,7 @@ export interface Monitored extends StoreReader {
   readonly auth: { readonly enabled: boolean };
 }
 
-export interface MonitoringOptions {
-  readonly config: ServerConfig;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly tls: MemberTls;
+export interface MonitoringOptions extends PortContext {
   readonly node: Monitored;
   readonly metrics: MemberMetrics;
 }
@@ -74,12 +70,7 @@ export async function serveRoutes(config: ServerConfig, http: HttpServerOptions,
   return { close };
 }
 
-export function httpOptions({
-  clock,
-  logger,
-  metrics,
-  node,
-}: Pick<MonitoringOptions, 'clock' | 'logger' | 'metrics' | 'node'>): HttpServerOptions {
+export function httpOptions({ clock, logger, metrics, node }: MonitoringOptions): HttpServerOptions {
   return {
     routes: routesOf(clock, node, metrics),
     onError: (path, error) => logger.error('answering an HTTP request failed', { path, error }),

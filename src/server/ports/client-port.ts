@@ -1,7 +1,6 @@
 /** The port for clients, at all its addresses, with the limits from the flags. */
 
 import { join } from 'node:path';
-import type { Clock, Logger } from '../../base/index.ts';
 import type { MemberUrl, ServerConfig } from '../../config/index.ts';
 import { descriptorLimit } from '../../ops/index.ts';
 import {
@@ -23,10 +22,9 @@ import {
   type HttpServerOptions,
 } from '../../wire/index.ts';
 import { memoryLimitsOf } from '../memory-limits.ts';
-import type { MemberMetrics } from '../metrics/member-metrics.ts';
-import { httpOptions, type Monitored } from '../metrics/monitoring.ts';
+import { httpOptions, type MonitoringOptions } from '../metrics/monitoring.ts';
 import { listenAll } from './listen.ts';
-import type { MemberTls } from './member-tls.ts';
+import type { ServerContext } from './member-tls.ts';
 
 /**
  * Descriptors reserved for the log, the store and the other members. Without them, many clients could keep the log from
@@ -34,13 +32,7 @@ import type { MemberTls } from './member-tls.ts';
  */
 const DESCRIPTORS_KEPT = 150;
 
-export interface OpenPortOptions {
-  readonly config: ServerConfig;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly tls: MemberTls;
-  readonly node: Monitored;
-  readonly metrics: MemberMetrics;
+export interface OpenPortOptions extends MonitoringOptions {
   /** The API, over gRPC and as JSON. */
   readonly calls: Pick<GrpcServerOptions, 'methods' | 'observer' | 'onError'>;
   /** The pages for browsers. They may use the JSON gateway even if it is not served to others. */
@@ -113,10 +105,7 @@ function limitsOf({ requestBytesMax, streamsMax, keepalive }: ServerConfig): Grp
 /** Where `npm run build` puts the console: beside the folder of the bundle. */
 const CONSOLE_DIRECTORY = join(import.meta.dirname, '../console');
 
-export interface SiteOptions {
-  readonly config: ServerConfig;
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface SiteOptions extends ServerContext {
   readonly callers: Pick<Callers, 'identify'>;
   readonly jsonHandlers: ReadonlyMap<string, JsonHandler>;
 }

@@ -1,8 +1,7 @@
 /** The services of one member on its client port. */
 
 import { randomInt } from 'node:crypto';
-import { type Clock, type Failpoints, InvariantError, type Logger } from '../../base/index.ts';
-import type { ServerConfig } from '../../config/index.ts';
+import { type Failpoints, InvariantError } from '../../base/index.ts';
 import type { MemberReports, Node } from '../../node/index.ts';
 import type { AuditFile } from '../../ops/index.ts';
 import {
@@ -16,16 +15,13 @@ import {
   services,
   watchMethod,
 } from '../../rpc/index.ts';
+import type { ClientPort } from '../../wire/index.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { clientActivity } from './client-activity.ts';
 import { openClientPort, siteOf } from './client-port.ts';
-import type { MemberTls } from './member-tls.ts';
+import type { PortContext } from './member-tls.ts';
 
-export interface ClientServicesOptions {
-  readonly config: ServerConfig;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly tls: MemberTls;
+export interface ClientServicesOptions extends PortContext {
   /** Undefined: tokens are simple. */
   readonly jwt: JwtTokens | undefined;
   readonly node: Node;
@@ -35,13 +31,8 @@ export interface ClientServicesOptions {
   readonly auditFile: AuditFile | undefined;
 }
 
-export interface ClientServices {
-  /** Rejects new connections and lets calls in flight finish for at most `graceMs`. */
-  close(graceMs: number): Promise<void>;
-}
-
 /** Rejects if it cannot listen at one of the addresses; then none is open. */
-export async function serveClients(options: ClientServicesOptions): Promise<ClientServices> {
+export async function serveClients(options: ClientServicesOptions): Promise<Pick<ClientPort, 'close'>> {
   const { config, clock, logger, node, metrics, failpoints, jwt } = options;
   const serving = new ServingState(true);
   const callers = new Callers({ member: node, clock, jwt, usesCertificates: config.usesCertificates });

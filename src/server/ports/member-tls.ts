@@ -30,14 +30,19 @@ export interface MemberTls {
   readonly ends: () => readonly FileEnd[];
 }
 
-export interface MemberTlsOptions {
+/** What every part of a server is made with. */
+export interface ServerContext {
   readonly config: ServerConfig;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
+export interface PortContext extends ServerContext {
+  readonly tls: MemberTls;
+}
+
 /** Rejects with CredentialError, or if a generated certificate cannot be written. */
-export async function memberTls(options: MemberTlsOptions): Promise<MemberTls> {
+export async function memberTls(options: ServerContext): Promise<MemberTls> {
   const { config, clock, logger } = options;
   const { client, peer } = config.tls;
   const policies = { client: await policy(options, client), peer: await policy(options, peer) };
@@ -77,7 +82,7 @@ interface PortPolicy {
 }
 
 /** Undefined if no address of the port uses TLS. */
-async function policy(options: MemberTlsOptions, port: PortTlsConfig): Promise<PortPolicy | undefined> {
+async function policy(options: ServerContext, port: PortTlsConfig): Promise<PortPolicy | undefined> {
   const { clock } = options;
   const hosts = hostsOf(options.config, port.side);
   if (hosts.length === 0) return undefined;
@@ -104,7 +109,7 @@ function hostsOf(config: ServerConfig, side: PortSide): string[] {
 }
 
 async function makeOwn(
-  { config, clock, logger }: MemberTlsOptions,
+  { config, clock, logger }: ServerContext,
   side: PortSide,
   hosts: readonly string[],
 ): Promise<CredentialFiles> {
@@ -117,7 +122,7 @@ async function makeOwn(
 }
 
 function credentials(
-  { config, clock, logger }: MemberTlsOptions,
+  { config, clock, logger }: ServerContext,
   purpose: string,
   files: CredentialFiles,
 ): TlsCredentials {

@@ -1,15 +1,14 @@
 /** The peer port of one member, where it receives from other members. It sends to their peer ports. */
 
 import { randomInt } from 'node:crypto';
-import { CLUSTER_VERSION, type Clock, type Logger, SERVER_VERSION, SeededPrng } from '../../base/index.ts';
+import { CLUSTER_VERSION, SERVER_VERSION, SeededPrng } from '../../base/index.ts';
 import { raftId } from '../../codec/index.ts';
-import type { ServerConfig } from '../../config/index.ts';
 import type { PeerEndpoint, PeerNetwork } from '../../node/index.ts';
 import type { PeerObserver } from '../../ops/index.ts';
 import { GrpcPeers, PEER_REQUEST_BYTES_MAX, peerMethods, REQUESTS_IN_FLIGHT_MAX } from '../../peer/index.ts';
 import { ClientPort, getOnly, type Method, unobserved } from '../../wire/index.ts';
 import { listenAll } from './listen.ts';
-import type { MemberTls } from './member-tls.ts';
+import type { PortContext } from './member-tls.ts';
 
 const KEEPALIVE_INTERVAL_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5000;
@@ -17,11 +16,7 @@ const KEEPALIVE_TIMEOUT_MS = 5000;
 const CLIENT_PING_MIN_MS = 500;
 const CLOSE_GRACE_MS = 200;
 
-export interface PeerPortOptions {
-  readonly config: ServerConfig;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly tls: MemberTls;
+export interface PeerPortOptions extends PortContext {
   readonly observer: PeerObserver;
   /** Where this member says that it can be reached; none if it has not moved. */
   readonly urls: readonly string[];
@@ -74,7 +69,7 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerNetwor
 /** Serves these methods at --listen-peer-urls, to the peers that the TLS settings admit. Rejects like openPeerPort. */
 export async function listenForPeers(
   methods: ReadonlyMap<string, Method>,
-  { config, clock, logger, tls }: Pick<PeerPortOptions, 'config' | 'clock' | 'logger' | 'tls'>,
+  { config, clock, logger, tls }: PortContext,
 ): Promise<{ close(): Promise<void> }> {
   const port = await ClientPort.make({
     wire: config.wire,

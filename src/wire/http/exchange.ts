@@ -8,7 +8,6 @@ import type { Holder } from '../held-bytes.ts';
 export interface HttpExchange {
   readonly method: string;
   readonly path: string;
-  readonly query: URLSearchParams;
   /** Whether it came over TLS. */
   readonly isEncrypted: boolean;
   /** A header of the request. The name is in lower case. */
@@ -38,7 +37,6 @@ export type ExchangeHandler = (exchange: HttpExchange) => void;
 
 export class NodeExchange implements HttpExchange {
   readonly path: string;
-  readonly query: URLSearchParams;
   readonly peer: string;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
@@ -47,9 +45,7 @@ export class NodeExchange implements HttpExchange {
   #leave: () => void = () => undefined;
 
   constructor(url: string, request: IncomingMessage, response: ServerResponse, held: Holder) {
-    const [path, query] = splitUrl(url);
-    this.path = path;
-    this.query = new URLSearchParams(query);
+    [this.path] = splitUrl(url);
     this.#held = held;
     const { remoteAddress = '', remotePort = 0 } = request.socket;
     this.peer = `${remoteAddress.includes(':') ? `[${remoteAddress}]` : remoteAddress}:${remotePort}`;

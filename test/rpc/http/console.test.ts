@@ -24,7 +24,6 @@ function exchange({ method = 'POST', ...headers }: RequestHeaders, isEncrypted =
   return {
     method,
     path: '/console/api/cluster',
-    query: new URLSearchParams(),
     isEncrypted,
     header: (name) => (headers as Readonly<Record<string, string>>)[name],
     headers: Object.entries(headers),

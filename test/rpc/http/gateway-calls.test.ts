@@ -40,7 +40,7 @@ async function serve(
   });
   const server = new HttpServer({ routes: new Map(), exchanges, onError, held });
   const mux = new PortMux({ grpc: (socket) => socket.destroy(), http: (socket) => server.accept(socket) });
-  const { port } = await mux.listen('127.0.0.1', 0);
+  const { port } = await mux.listenAt({ host: '127.0.0.1', port: 0 });
   cleanups.push(async () => {
     await mux.close();
     await server.close(0);

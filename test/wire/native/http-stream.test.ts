@@ -31,7 +31,7 @@ async function serve(routes: Readonly<Record<string, HttpHandler>>): Promise<{ p
     },
     http: { routes: new Map(Object.entries(routes)), onError: () => undefined },
   });
-  const { port } = await clientPort.listen('127.0.0.1', 0);
+  const { port } = await clientPort.listenAt({ host: '127.0.0.1', port: 0 }, {});
   cleanups.push(() => clientPort.close(0));
   return { port, clientPort };
 }

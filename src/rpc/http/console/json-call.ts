@@ -11,6 +11,7 @@ import {
   type ExchangeHandler,
   type HttpExchange,
   INTERNAL,
+  uncancelled,
 } from '../../../wire/index.ts';
 import type { Callers } from '../../auth/callers.ts';
 import { errorBody, httpStatusOf } from '../gateway/http-status.ts';
@@ -35,7 +36,11 @@ export function jsonCall({ callers, clock, onError }: JsonCallOptions, handler: 
    * not compiled yet.
    */
   const serve = async (exchange: HttpExchange): Promise<string> => {
-    const call = new ConsoleCall(exchange);
+    const metadata = new Map(
+      [...exchange.headers].filter(([name]) => name === 'authorization' || name === 'user-agent'),
+    );
+    // It gets its response at once, so its end is not reported.
+    const call = uncancelled({ method: exchange.path, metadata, peer: exchange.peer, commonName: undefined });
     const fields = await fieldsOf(exchange);
     await callers.identify(call, false);
     await nextTick(clock);
@@ -77,25 +82,4 @@ export function fieldsIn(text: string): JsonFields {
     if (error instanceof SyntaxError) return {};
     throw error;
   }
-}
-
-/** The call as the services identify it. It gets its response at once, so its end is not reported. */
-class ConsoleCall implements CallContext {
-  readonly method: string;
-  readonly metadata: ReadonlyMap<string, string>;
-  readonly peer: string;
-  readonly commonName = undefined;
-  readonly cancelled = false;
-
-  constructor(exchange: HttpExchange) {
-    this.method = exchange.path;
-    this.metadata = new Map(
-      [...exchange.headers].filter(([name]) => name === 'authorization' || name === 'user-agent'),
-    );
-    this.peer = exchange.peer;
-  }
-
-  onCancelled(): void {}
-
-  onEnded(): void {}
 }

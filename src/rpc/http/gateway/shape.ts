@@ -25,7 +25,6 @@ export interface IntegerType {
 
 export interface EnumType {
   readonly kind: 'enum';
-  readonly name: string;
   readonly numbers: ReadonlyMap<string, number>;
   readonly names: ReadonlyMap<number, string>;
 }
@@ -100,7 +99,7 @@ export class Shapes {
     for (let depth = scope.length; depth >= 0; depth--) {
       const path = [...scope.slice(0, depth), ...type.split('.')];
       const node = this.#node(path);
-      if (node?.values !== undefined) return enumOf(type, node.values);
+      if (node?.values !== undefined) return enumOf(node.values);
       if (node?.fields !== undefined) return this.#message(path, node.fields, node.oneofs);
     }
     throw new Error(`there is no type ${type} in ${scope.join('.')}`);
@@ -150,14 +149,9 @@ export class Shapes {
   }
 }
 
-function enumOf(name: string, values: Readonly<Record<string, number>>): EnumType {
+function enumOf(values: Readonly<Record<string, number>>): EnumType {
   const entries = Object.entries(values);
-  return {
-    kind: 'enum',
-    name,
-    numbers: new Map(entries),
-    names: new Map(entries.map(([text, number]) => [number, text])),
-  };
+  return { kind: 'enum', numbers: new Map(entries), names: new Map(entries.map(([text, number]) => [number, text])) };
 }
 
 function classAt(path: readonly string[]): GeneratedClass {
