@@ -29,7 +29,6 @@ import {
   type User,
   writeMark,
 } from './auth-records.ts';
-import { type Caller, NOBODY } from './caller.ts';
 import {
   type Access,
   comparePermissions,
@@ -39,7 +38,7 @@ import {
   type Permission,
   rangeOfPermission,
 } from './permission.ts';
-import type { AuthRequest, AuthUserAddRequest } from './request.ts';
+import { type AuthRequest, type AuthUserAddRequest, type Caller, NOBODY } from './request.ts';
 
 export const ROOT_USER = 'root';
 export const ROOT_ROLE = 'root';

@@ -2,6 +2,5 @@
 
 export * from './auth-records.ts';
 export * from './auth-store.ts';
-export * from './caller.ts';
 export * from './permission.ts';
 export * from './request.ts';

@@ -5,8 +5,7 @@ import { writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { type Runtime, readText } from '../config/index.ts';
 import type { ProgramIo } from './command.ts';
-import { enableCompileCache } from './compile-cache.ts';
-import { versionProblem } from './node-version.ts';
+import { enableCompileCache, versionProblem } from './node-runtime.ts';
 
 const STDOUT = 1;
 const STDERR = 2;

@@ -3,7 +3,6 @@
  * proto-writer.ts, strict.ts); other messages use the generated classes (generated.ts).
  */
 
-export * from './alarm-request.ts';
 export * from './auth-request.ts';
 
 export * from './chunk-pool.ts';

@@ -2,12 +2,11 @@
 
 import { type ArchiverSettings, parseSpan } from '../archive/index.ts';
 import { countOf, readCommandFlags } from './command-flags.ts';
-import type { ConfigSources } from './flags/environment.ts';
+import { type ConfigSources, unquoted } from './flags/environment.ts';
+import { ConfigError } from './flags/flag.ts';
 import { variableOf } from './flags/flag-table.ts';
 import type { Runtime } from './flags/help.ts';
-import { ConfigError } from './flags/note.ts';
 import { isSecure } from './flags/url.ts';
-import { unquoted } from './flags/user-text.ts';
 import { ownVariableOf, readReplicaFlags, serverConfigOf, type UpstreamConfig } from './replica-config.ts';
 
 export const ARCHIVE_USAGE = `Usage:

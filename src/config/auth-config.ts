@@ -6,7 +6,7 @@
  */
 
 import { parseDuration } from '../base/index.ts';
-import { ConfigError, type Note } from './flags/note.ts';
+import { ConfigError, type Note } from './flags/flag.ts';
 import type { Settings } from './flags/settings.ts';
 
 export interface AuthConfig {

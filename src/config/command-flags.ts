@@ -3,10 +3,9 @@
 import { parseArgs } from 'node:util';
 import { closest } from '../base/index.ts';
 import type { TransportOptions } from '../client/index.ts';
-import type { ConfigSources } from './flags/environment.ts';
+import { type ConfigSources, unquoted } from './flags/environment.ts';
+import { ConfigError } from './flags/flag.ts';
 import { splitUser } from './flags/flag-value.ts';
-import { ConfigError } from './flags/note.ts';
-import { unquoted } from './flags/user-text.ts';
 
 export interface CommandFlags<Name extends string> {
   readonly positionals: readonly string[];

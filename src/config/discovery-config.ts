@@ -1,8 +1,8 @@
 /** The flags for members that find each other. */
 
 import type { FlagFile } from '../tls/index.ts';
+import { ConfigError } from './flags/flag.ts';
 import { splitUser } from './flags/flag-value.ts';
-import { ConfigError } from './flags/note.ts';
 import type { Settings } from './flags/settings.ts';
 
 export type DiscoveryConfig = ClusterDiscovery | DnsDiscovery;

@@ -4,15 +4,13 @@ export { ARCHIVE_USAGE, type ArchiveConfig, archiveConfig } from './archive-conf
 export { type JwtConfig } from './auth-config.ts';
 export { countOf, readCommandFlags } from './command-flags.ts';
 export { type ClusterDiscovery, type DiscoveryTls, type DnsDiscovery } from './discovery-config.ts';
-export { type Environment } from './flags/environment.ts';
-export { type Flag } from './flags/flag.ts';
+export { type Environment, readText } from './flags/environment.ts';
+export { ConfigError, type Flag, type Note } from './flags/flag.ts';
 export { FLAGS } from './flags/flag-table.ts';
 export { parseValue } from './flags/flag-value.ts';
 export { type Runtime } from './flags/help.ts';
-export { ConfigError, type Note } from './flags/note.ts';
 export { Settings } from './flags/settings.ts';
 export { isSecure, type MemberUrl, parseUrls } from './flags/url.ts';
-export { readText } from './flags/user-text.ts';
 export { clusterIdOf, memberIdOf } from './member-id.ts';
 export { configured, type Parsed, parse } from './parse.ts';
 export {

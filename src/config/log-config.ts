@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { type Key, keyOf, LOG_LEVELS, type LogLevel } from '../base/index.ts';
 import type { LoggerOptions, LogRotation } from '../ops/index.ts';
-import { ConfigError } from './flags/note.ts';
+import { ConfigError } from './flags/flag.ts';
 import type { Settings } from './flags/settings.ts';
 
 export interface AuditConfig {

@@ -13,12 +13,11 @@
 import { messageOf } from '../base/index.ts';
 import { readCommandLine } from './flags/command-line.ts';
 import { readConfigFile } from './flags/config-file.ts';
-import { type Environment, readEnvironment } from './flags/environment.ts';
+import { type Environment, readEnvironment, unquoted } from './flags/environment.ts';
+import { ConfigError, type Note } from './flags/flag.ts';
 import { variableOf } from './flags/flag-table.ts';
 import { helpText, type Runtime, USAGE, versionText } from './flags/help.ts';
-import { ConfigError, type Note } from './flags/note.ts';
 import { Settings } from './flags/settings.ts';
-import { unquoted } from './flags/user-text.ts';
 import { configOf, type ServerConfig } from './server-config.ts';
 
 export type Parsed =

@@ -7,13 +7,12 @@ import { hostname } from 'node:os';
 import { keyOf, messageOf } from '../base/index.ts';
 import type { ReplicaAttributes, UpstreamUser } from '../replica/index.ts';
 import type { CredentialFiles, FlagFile } from '../tls/index.ts';
-import type { ConfigSources, Environment } from './flags/environment.ts';
+import { type ConfigSources, type Environment, unquoted } from './flags/environment.ts';
+import { ConfigError, type Note } from './flags/flag.ts';
 import { variableOf } from './flags/flag-table.ts';
 import { parseValue, splitUser } from './flags/flag-value.ts';
 import type { Runtime } from './flags/help.ts';
-import { ConfigError, type Note } from './flags/note.ts';
 import { parseUrl, ValueError } from './flags/url.ts';
-import { unquoted } from './flags/user-text.ts';
 import { parse } from './parse.ts';
 import type { ServerConfig } from './server-config.ts';
 

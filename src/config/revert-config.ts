@@ -4,7 +4,7 @@ import type { Bytes } from '../base/index.ts';
 import type { TransportOptions } from '../client/index.ts';
 import { CONNECTION_FLAGS, CONNECTION_USAGE, connectionOf, countOf, readCommandFlags } from './command-flags.ts';
 import type { ConfigSources } from './flags/environment.ts';
-import { ConfigError } from './flags/note.ts';
+import { ConfigError } from './flags/flag.ts';
 
 export const REVERT_USAGE: string = `Usage:
 

@@ -5,7 +5,7 @@
 
 import type { SecureVersion } from 'node:tls';
 import { type AllowedNames, type CredentialFiles, cipherSuite, type FlagFile, type TlsProtocol } from '../tls/index.ts';
-import { ConfigError, type Note } from './flags/note.ts';
+import { ConfigError, type Note } from './flags/flag.ts';
 import type { Settings } from './flags/settings.ts';
 import { isSecure, type MemberUrl } from './flags/url.ts';
 

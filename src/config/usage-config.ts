@@ -13,7 +13,7 @@ import {
   readCommandFlags,
 } from './command-flags.ts';
 import type { ConfigSources } from './flags/environment.ts';
-import { ConfigError } from './flags/note.ts';
+import { ConfigError } from './flags/flag.ts';
 
 export const USAGE_COMMAND_USAGE: string = `Usage:
 

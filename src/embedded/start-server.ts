@@ -15,8 +15,7 @@ import { raftId } from '../codec/index.ts';
 import { createLogger } from '../ops/index.ts';
 import { EmbeddedMember } from './member.ts';
 import { configOfOptions, wrongOption } from './options.ts';
-import { type MemberPlan, plansOf } from './plan.ts';
-import { HeldPorts } from './ports.ts';
+import { HeldPorts, type MemberPlan, plansOf } from './plan.ts';
 import type { ServerOptions } from './server-options.ts';
 
 /** A server that runs in this process. Made by `startServer`. It keeps the process alive until it is closed. */

@@ -7,7 +7,7 @@
 
 import { KEY_INFINITY, type Key, type KeysInOrder, prefixEnd } from '../base/index.ts';
 import { IS_ALIVE, PageKey, PageTree } from '../tree/index.ts';
-import { ID_BYTES, ID_WORDS, idAt, keyOfId, pageKeyOf, setIdAt } from './id-bytes.ts';
+import { ID_BYTES, ID_WORDS, idAt, keyOfId, pageKeyOf, setIdAt } from './rows.ts';
 
 const RUN_KEYS_MAX = 512;
 

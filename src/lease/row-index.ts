@@ -2,7 +2,7 @@
 
 import { assert, KEY_INFINITY } from '../base/index.ts';
 import { IS_ALIVE, PageKey, PageTree } from '../tree/index.ts';
-import { keyOfId, pageKeyOf } from './id-bytes.ts';
+import { keyOfId, pageKeyOf } from './rows.ts';
 
 export const NO_ROW = -1;
 

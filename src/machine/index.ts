@@ -5,5 +5,4 @@ export * from './lease-item.ts';
 export * from './machine.ts';
 export * from './membership.ts';
 export * from './permission.ts';
-export * from './quota.ts';
 export * from './request.ts';

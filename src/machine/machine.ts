@@ -28,8 +28,13 @@ import { type Alarm, Alarms } from './alarm.ts';
 import { encodeLease, LEASE_ITEMS, leaseName } from './lease-item.ts';
 import { decodeMembership, encodeMembership, Membership } from './membership.ts';
 import { checkRequest } from './permission.ts';
-import { costBytes } from './quota.ts';
-import type { AlarmRequest, LeaseGrantRequest, LeaseRevokeRequest, MachineRequest } from './request.ts';
+import {
+  type AlarmRequest,
+  costBytes,
+  type LeaseGrantRequest,
+  type LeaseRevokeRequest,
+  type MachineRequest,
+} from './request.ts';
 
 /** Small named values beside the store, written with the backend's batches. storage/ implements it. */
 export interface StateBackend {

@@ -4,9 +4,9 @@
  */
 
 export { ReplaceableStore, restoreAll } from './apply/replaceable-store.ts';
-export { AuthTracker } from './auth/auth-tracker.ts';
+export { AuthTracker } from './auth/simple-tokens.ts';
 export { type BootedNode, type BootOptions, boot, type DiskFailure, type PeerNetwork } from './boot.ts';
-export type { EndedLease } from './lease/ended-lease.ts';
+export { type EndedLease } from './lease/lease-keeper.ts';
 export type { AutoCompactionMode } from './maintenance/auto-compaction.ts';
 export { Compactor } from './maintenance/compactor.ts';
 export * from './member.ts';

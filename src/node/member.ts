@@ -15,7 +15,7 @@ import type {
 } from '../machine/index.ts';
 import type { RangeOperation, RangeResult, RangeView, TxnOperation, TxnResult } from '../mvcc/index.ts';
 import type { SavedSnapshot } from '../snapshot/index.ts';
-import type { AuthTracker } from './auth/auth-tracker.ts';
+import type { AuthTracker } from './auth/simple-tokens.ts';
 import type { DiskStatus } from './quota/disk-space.ts';
 import type { ResponseBudget } from './read/response-budget.ts';
 import type { RepairStatus } from './repair/repair-journal.ts';

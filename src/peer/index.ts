@@ -1,10 +1,10 @@
 /**
  * The transport between members. Start at transport.ts, the interface. peer-link.ts carries messages,
- * snapshot-upload.ts and incoming-snapshot.ts whole stores, request-channel.ts requests.
+ * snapshot-upload.ts and incoming-snapshot.ts whole stores, grpc-transport.ts requests.
  */
 
+export * from './channel.ts';
 export { channelOpener, type OpenChannel, type PeerTls } from './channel.ts';
-export * from './fetch-members.ts';
 export * from './grpc-transport.ts';
 export { helloTo } from './hello.ts';
 export * from './interruption.ts';

@@ -11,8 +11,7 @@ import type { RangeOperation, RangeView, TxnOperation, TxnResult } from '../mvcc
 import type { StoreReader } from '../node/index.ts';
 import type { CallContext } from '../wire/index.ts';
 import { headerOf } from './header.ts';
-import { KvPlan } from './response/kv-plan.ts';
-import { respond, SMALL_BYTES_MAX } from './response/respond.ts';
+import { KvPlan, respond, SMALL_BYTES_MAX } from './response/respond.ts';
 import { checkRange } from './validation.ts';
 
 const REMEDY = 'read it in pages with `limit`, or use RangeStream';

@@ -24,8 +24,7 @@ import { headerOf } from './header.ts';
 import { type AuthorizeRead, KvReads } from './kv-reads.ts';
 import { type ServiceMethods, unaryMethods } from './method-table.ts';
 import { rangeStream } from './range-stream.ts';
-import { KvPlan } from './response/kv-plan.ts';
-import { respond } from './response/respond.ts';
+import { KvPlan, respond } from './response/respond.ts';
 import { checkDeleteRange, checkPut, checkRequestBytes, checkTxn } from './validation.ts';
 
 export interface KvOptions {

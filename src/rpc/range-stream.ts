@@ -21,9 +21,8 @@ import { Slices } from '../scheduler/index.ts';
 import { type CallContext, type ServerStreamHandler, Writable } from '../wire/index.ts';
 import { headerOf } from './header.ts';
 import type { KvReadOptions } from './kv-reads.ts';
-import { KvPlan } from './response/kv-plan.ts';
 import { Reservation } from './response/reservation.ts';
-import { respond, sortBytesMaxOf } from './response/respond.ts';
+import { KvPlan, respond, sortBytesMaxOf } from './response/respond.ts';
 import { checkRange } from './validation.ts';
 
 const FIRST_CHUNK_ROWS = 10;

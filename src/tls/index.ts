@@ -1,8 +1,6 @@
 /** Certificates. Start at credentials.ts for what they are, at acceptor.ts for the connections. */
 
 export * from './acceptor.ts';
-export * from './address.ts';
-export * from './cipher-suites.ts';
 export * from './credential-files.ts';
 export * from './credentials.ts';
 export * from './names.ts';

@@ -8,11 +8,11 @@ export { WATCH_LATENCY_BOUNDS_MS, type WatchGauges, type WatchLatencies } from '
 export { ALL_WATCHERS, type WatchResponse } from './watch-response.ts';
 export {
   AUTO_WATCH_ID,
+  type Watchable,
   type WatchRejection,
   type WatchRequest,
   type WatchResult,
   WatchStream,
 } from './watch-stream.ts';
-export type { Watchable } from './watchable.ts';
 export { WatchableStore, type WatchableStoreOptions } from './watchable-store.ts';
 export { PLAIN, type Watcher, type WatcherOptions, type WatcherState, type WatchReader } from './watcher.ts';

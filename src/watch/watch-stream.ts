@@ -11,12 +11,33 @@
 import { assert, type KeyRange } from '../base/index.ts';
 import { Channel } from './channel.ts';
 import type { EventList } from './event-list.ts';
-import { CHANNEL_BYTES_MAX, CHANNEL_RESPONSES_LOW } from './limits.ts';
+import { CHANNEL_BYTES_MAX, CHANNEL_RESPONSES_LOW, type WatchLimits } from './limits.ts';
 import { LinkedList } from './linked-list.ts';
 import { FutureStarts, WatchersById } from './stream-watchers.ts';
 import type { WatchResponse } from './watch-response.ts';
-import type { Watchable } from './watchable.ts';
 import { Watcher, type WatcherOptions, type WatcherStream, type WatchReader } from './watcher.ts';
+
+/** The store as its watch streams see it. */
+export interface Watchable {
+  readonly limits: WatchLimits;
+  /** Delivers every event from `startRev` on; 0 stands for those after the present revision. */
+  watch(watcher: Watcher, startRev: number): void;
+  cancel(watcher: Watcher): void;
+  /** Queues a progress notification for the watcher: now if it is synced, else when it is. */
+  progress(watcher: Watcher): void;
+  /** Handles a progress request for the whole stream (progress.ts). Returns whether it could respond at once. */
+  progressAll(stream: WatcherStream): boolean;
+  /** The channel of a stream with victims has drained. */
+  drained(): void;
+  /** The newest revision that watchers were notified of. */
+  rev(): number;
+  /** Events have entered the stream's channel. */
+  queued(events: number): void;
+  /** Events have left a channel, sent or dropped. */
+  dequeued(events: number, sent: boolean): void;
+  /** The stream has ended. Its watchers are removed in steps. */
+  streamClosed(stream: WatcherStream, watchers: Iterable<Watcher>): void;
+}
 
 export interface WatchRequest {
   /** AUTO_WATCH_ID lets the stream choose one. */

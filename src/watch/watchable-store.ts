@@ -34,16 +34,13 @@ import {
 import { LargeRevisions } from './large-revision.ts';
 import { WATCH_LIMITS, type WatchLimits } from './limits.ts';
 import { SyncLoop, VictimLoop } from './loops.ts';
-import type { WatchGauges } from './metrics.ts';
-import { WatchLatencies } from './metrics.ts';
-import { moveVictims } from './move-victims.ts';
+import { type WatchGauges, WatchLatencies } from './metrics.ts';
 import { Notifier } from './notify.ts';
 import { ProgressRequests, progress } from './progress.ts';
 import { WatcherSync } from './sync-watchers.ts';
-import { WatchStream } from './watch-stream.ts';
-import type { Watchable } from './watchable.ts';
+import { type Watchable, WatchStream } from './watch-stream.ts';
 import type { Watcher, WatcherStream, WatchReader } from './watcher.ts';
-import { WatcherStates } from './watcher-states.ts';
+import { moveVictims, WatcherStates } from './watcher-states.ts';
 
 export interface WatchableStoreOptions {
   readonly failpoints?: Failpoints | undefined;

@@ -1,4 +1,4 @@
-/** Turns an error thrown by a handler into the status that its client sees. */
+/** How a call ends: the status that its client sees for an error of the handler, and the client's deadline. */
 
 import { ERRORS, RequestError, Status } from '../base/index.ts';
 import { ProtocolError } from '../codec/index.ts';
@@ -35,3 +35,16 @@ export function callStatusOf(error: unknown): CallStatus | undefined {
 
 /** What a client sees of a bug of the server. The log has the error itself. */
 export const INTERNAL: CallStatus = { code: Status.internal, message: 'internal error' };
+
+const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
+
+/**
+ * The header grpc-timeout, which the JSON gateway reads as well: '5S' means that the client waits for five seconds.
+ *
+ * In milliseconds. Undefined if the text is no such timeout.
+ */
+export function timeoutMsOf(text: string): number | undefined {
+  const [, digits = '', unit = ''] = /^(\d{1,8})([HMSmun])$/.exec(text) ?? [];
+  const unitMs = UNIT_MS[unit];
+  return unitMs === undefined ? undefined : Math.ceil(Number(digits) * unitMs);
+}

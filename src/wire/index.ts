@@ -3,9 +3,9 @@
  * `http` has the plain requests, and client-port.ts puts them behind one port.
  */
 
+export * from './call-status.ts';
 export { CallError, callStatusOf, INTERNAL, OK, STOPPED } from './call-status.ts';
 export * from './client-port.ts';
-export * from './grpc-timeout.ts';
 export * from './held-bytes.ts';
 export * from './held-stream.ts';
 export * from './http/access.ts';
@@ -21,4 +21,3 @@ export * from './native/server.ts';
 export * from './port.ts';
 export * from './port-mux.ts';
 export * from './server.ts';
-export * from './writable.ts';

@@ -7,7 +7,7 @@
 
 import { Fifo } from '../base/index.ts';
 import { type EncodedMessage, isStreamed, type StreamedMessage } from '../codec/index.ts';
-import type { CallStatus, SendStream } from './port.ts';
+import type { CallContext, CallStatus, SendStream } from './port.ts';
 
 /** The call, as the pump uses it. `write` and `end` are called only while the pump is idle. */
 export interface PumpTarget extends Pick<SendStream, 'write' | 'end'> {
@@ -60,5 +60,30 @@ export class MessagePump {
     }
     if (this.#status === undefined) this.#target.drained();
     else this.#target.end(this.#status);
+  }
+}
+
+/** The sending side of a call, with promises. */
+export class Writable {
+  readonly #stream: SendStream;
+  readonly #call: CallContext;
+  #wake: (() => void) | undefined;
+
+  constructor(stream: SendStream, call: CallContext) {
+    this.#stream = stream;
+    this.#call = call;
+    const wake = (): void => this.#wake?.();
+    stream.onWritable(wake);
+    call.onCancelled(wake);
+  }
+
+  /** Resolves to true when more may be written, and to false when the client is gone. */
+  async write(message: Parameters<SendStream['write']>[0]): Promise<boolean> {
+    if (!this.#call.cancelled && !this.#stream.write(message) && !this.#call.cancelled) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    return !this.#call.cancelled;
   }
 }

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ServerProcess } from '../../cluster/process/index.ts';
 import { connect } from '../../src/client/index.ts';
-import { archiveRoutes } from '../../src/server/metrics/archive-metrics.ts';
+import { archiveRoutes } from '../../src/server/archive-server.ts';
 import { archiving } from '../archive/archiving.ts';
 import { replicaOf } from '../replica/replicas.ts';
 import { takePorts } from '../support/ports.ts';

@@ -7,7 +7,7 @@ import type { LocalCluster, Member } from '../../cluster/local/index.ts';
 import { clientEndpointOf, peerUrlOf } from '../../cluster/local/layout.ts';
 import { type Client, connect, textOf } from '../../src/client/index.ts';
 import { RealClock } from '../../src/clock/index.ts';
-import { fetchMembers } from '../../src/peer/fetch-members.ts';
+import { fetchMembers } from '../../src/peer/index.ts';
 import { ClientConnection } from '../../src/wire/index.ts';
 import { putUntilTaken, QUICK_ELECTIONS, rolesIn, startCluster } from '../support/test-cluster.ts';
 

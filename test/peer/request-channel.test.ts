@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { RealClock } from '../../src/clock/index.ts';
 import { REQUEST_METHOD } from '../../src/peer/hello.ts';
-import { RequestChannel } from '../../src/peer/request-channel.ts';
+import { RequestChannel } from '../../src/peer/index.ts';
 import { ClientConnection, NativeServer } from '../../src/wire/index.ts';
 import { bytes, echo, text, WireFixture } from '../support/wire-fixture.ts';
 

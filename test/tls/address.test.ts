@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import { expect, test } from 'vitest';
-import { addressProblem, type NameResolver } from '../../src/tls/address.ts';
+import { addressProblem, type NameResolver } from '../../src/tls/index.ts';
 import { authority } from '../support/tls-world.ts';
 
 const fail = (code: string, name: string): Promise<never> =>

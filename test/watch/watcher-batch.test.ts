@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { BATCH_BYTES_MAX, BATCH_REVISIONS_MAX, SharedEvent } from '../../src/watch/index.ts';
-import { WatcherBatch } from '../../src/watch/watcher-batch.ts';
+import { WatcherBatch } from '../../src/watch/sync-window.ts';
 import { FakeHistory } from './fake-history.ts';
 
 /** `revisions` revisions of `each` events, every value so long. */

@@ -6,11 +6,11 @@
  *     --                                   ends the flags; so does the first word that is not a flag
  */
 
+import { unquoted } from './environment.ts';
 import type { Flag } from './flag.ts';
 import { flagCalled, meantBy } from './flag-table.ts';
 import type { Settings } from './settings.ts';
 import { ValueError } from './url.ts';
-import { unquoted } from './user-text.ts';
 
 export type CommandLine =
   | { readonly kind: 'read' }

@@ -18,13 +18,12 @@
 import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
 import { messageOf } from '../../base/index.ts';
-import { sizeHint, wholeNumber } from './amount.ts';
 import { flagOfKey, isGroup, withMeaning } from './config-keys.ts';
-import type { Flag, FlagType } from './flag.ts';
-import { ConfigError, type Note } from './note.ts';
+import { unquoted } from './environment.ts';
+import { ConfigError, type Flag, type FlagType, type Note } from './flag.ts';
+import { sizeHint, wholeNumber } from './flag-value.ts';
 import type { Settings } from './settings.ts';
 import { ValueError } from './url.ts';
-import { unquoted } from './user-text.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
 

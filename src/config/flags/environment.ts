@@ -1,10 +1,11 @@
 /** Environment variables for flags: ETCD_NAME for --name. A flag on the command line has precedence. */
 
+import { readFileSync } from 'node:fs';
+import { encodingOf } from '../../base/index.ts';
+import { ConfigError, type Note } from './flag.ts';
 import { FLAGS, meantBy, variableOf } from './flag-table.ts';
-import { ConfigError, type Note } from './note.ts';
 import { type Settings, successorOf } from './settings.ts';
 import { ValueError } from './url.ts';
-import { unquoted } from './user-text.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -54,4 +55,23 @@ export function readEnvironment(environment: Environment, settings: Settings): N
 export interface ConfigSources {
   readonly environment: Environment;
   readonly readFile: (path: string) => string;
+}
+
+const QUOTED = /^(?:(["']).*\1|[“”„«].*[“”»]|[‘’‚].*[‘’])$/s;
+
+/**
+ * Text as people paste and save it. Docker's env files and the arguments in manifests are taken literally, so quotes
+ * around a value and the CR of a Windows line end become part of it. Word processors make quotes typographic.
+ *
+ * `given` without the quotes around it. No flag's value begins and ends with quotes.
+ */
+export function unquoted(given: string): string {
+  const text = given.trim();
+  return text.length > 1 && QUOTED.test(text) ? text.slice(1, -1) : text;
+}
+
+/** Reads a text file in the encoding that it was saved in. Throws if it cannot be read. */
+export function readText(path: string | URL): string {
+  const bytes = readFileSync(path);
+  return new TextDecoder(encodingOf(bytes)).decode(bytes);
 }

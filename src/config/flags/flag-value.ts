@@ -1,6 +1,6 @@
-/** Converts text to values by Go's rules: numbers in any base, durations with units. */
+/** Converts text to values by Go's rules (numbers in any base, durations with units), and as people write them. */
 
-import { bytesOf, durationOf, sizeHint, wholeNumber } from './amount.ts';
+import { parseDuration } from '../../base/index.ts';
 import type { Flag, FlagForm, FlagType } from './flag.ts';
 import { type MemberUrl, parseUrls, ValueError } from './url.ts';
 
@@ -89,4 +89,50 @@ function parseInteger(type: keyof typeof LIMITS & FlagType, text: string): numbe
   if (value < lowest || value > highest) throw new ValueError('value out of range');
   const bounded = Math.min(Number(magnitude), Number.MAX_SAFE_INTEGER);
   return sign === '-' ? 0 - bounded : bounded;
+}
+
+const WORDS: readonly (readonly [word: RegExp, unit: string])[] = [
+  [/sec(?:ond)?s?/g, 's'],
+  [/min(?:ute)?s?/g, 'm'],
+  [/h(?:ou)?rs?/g, 'h'],
+];
+const DAYS = /^(?<days>\d+(?:\.\d+)?)d(?:ays?)?$/;
+
+/**
+ * Amounts as people write them, where etcd takes only a plain number or Go's form of a duration:
+ *
+ *     durationOf('5 min')           300000
+ *     bytesOf('8GiB')               8589934592
+ *     wholeNumber('8.589935e+09')   8589935000      Helm writes large numbers so
+ *
+ * These functions return undefined for text that is not an amount. Durations are in milliseconds.
+ */
+export function durationOf(text: string): number | undefined {
+  const plain = text.replaceAll(' ', '');
+  const { days } = DAYS.exec(plain)?.groups ?? {};
+  const short = WORDS.reduce((sofar, [word, unit]) => sofar.replaceAll(word, unit), plain);
+  return parseDuration(text) ?? parseDuration(days === undefined ? short : `${24 * Number(days)}h`);
+}
+
+const SIZE = /^(?<amount>\d+(?:\.\d+)?) ?(?<unit>[kmgt])(?<binary>i?)b?$/i;
+const UNITS = 'kmgt';
+
+/** 'GB' is not accepted, because it may mean 1000^3 or 1024^3. */
+export function bytesOf(text: string): number | undefined {
+  const { amount, unit = '', binary } = SIZE.exec(text)?.groups ?? {};
+  return binary ? Number(amount) * 1024 ** (UNITS.indexOf(unit.toLowerCase()) + 1) : undefined;
+}
+
+/** What to write instead of 8GB. */
+export function sizeHint(text: string): string {
+  const { amount, unit = '' } = SIZE.exec(text)?.groups ?? {};
+  if (amount === undefined) return '';
+  const power = UNITS.indexOf(unit.toLowerCase()) + 1;
+  return `: write ${amount}${unit.toUpperCase()}iB, or ${Number(amount) * 1000 ** power}`;
+}
+
+/** A whole number with a decimal point or an exponent. */
+export function wholeNumber(text: string): number | undefined {
+  const number = /^(?:0|[1-9]\d*)(?:\.\d+)?(?:e\+?\d+)?$/i.test(text) ? Number(text) : Number.NaN;
+  return Number.isSafeInteger(number) ? number : undefined;
 }

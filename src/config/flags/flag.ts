@@ -1,5 +1,6 @@
-/** The type of a flag, and functions for writing tables of flags. */
+/** The type of a flag, functions for writing tables of flags, and the notes and errors from reading them. */
 
+import type { LogFields } from '../../base/index.ts';
 /** How a value is read. 'urls' and 'list' are separated by commas. */
 export type FlagType = 'string' | 'boolean' | 'integer' | 'unsigned' | 'unsigned32' | 'duration' | 'urls' | 'list';
 
@@ -53,3 +54,15 @@ export const rejected = (name: string, type: FlagType, initial: string, help: st
 export const writtenAs = (form: FlagForm, flag: Flag): Flag => ({ ...flag, form });
 
 export const oneOf = (flag: Flag, ...choices: string[]): Flag => ({ ...flag, choices });
+
+/** Messages from reading the configuration. They are kept until there is a log. */
+export interface Note {
+  readonly level: 'info' | 'warn' | 'error';
+  readonly message: string;
+  readonly fields: LogFields;
+}
+
+/** The configuration is invalid. The message is etcd's if etcd has one. */
+export class ConfigError extends Error {
+  override readonly name = 'ConfigError';
+}

@@ -12,7 +12,15 @@
  * lease that its successor has renewed.
  */
 
-import { type Clock, type Failpoints, type Logger, RequestError, type Timer } from '../../base/index.ts';
+import {
+  type Clock,
+  type Failpoints,
+  type Key,
+  type Logger,
+  RequestError,
+  STEP_RECORDS,
+  type Timer,
+} from '../../base/index.ts';
 import {
   encodeLeaseCheckpoint,
   encodeLeaseRevoke,
@@ -26,7 +34,8 @@ import {
   type Leases,
   Lessor,
 } from '../../lease/index.ts';
-import type { MachineRequest } from '../../machine/index.ts';
+import type { LeaseRevokeRequest, MachineRequest } from '../../machine/index.ts';
+import type { RevisionEvents, Store } from '../../mvcc/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 import type { ReplicatedLog } from '../log/log.ts';
 import type { Proposer } from '../propose/proposer.ts';
@@ -293,4 +302,29 @@ export class LeaseKeeper {
       this.#options.logger.warn('could not write down what is left of leases', { leases: due.length, error });
     }
   }
+}
+
+export interface EndedLease {
+  readonly id: bigint;
+  /** Otherwise a client has revoked it. */
+  readonly hasExpired: boolean;
+  /** The store's revision afterwards. */
+  readonly revision: number;
+  /** How many keys were deleted with it, and the first of them. */
+  readonly deleted: number;
+  readonly firstKeys: readonly Key[];
+}
+
+/**
+ * Describes the end of a lease that has just been applied.
+ *
+ * The events of a large revision are only in the store.
+ */
+export function endedLease(request: LeaseRevokeRequest, events: RevisionEvents, store: Store): EndedLease {
+  const revision = store.currentRevision;
+  const deleted = events?.length ?? store.operationsOf(revision);
+  const first = events?.slice(0, STEP_RECORDS) ?? store.eventsOf(revision, 0, Math.min(deleted, STEP_RECORDS));
+  // Only the leader's own revocations name the grant.
+  const hasExpired = (request.grantedAt ?? 0) > 0;
+  return { id: request.id, hasExpired, revision, deleted, firstKeys: first.map(({ key }) => key) };
 }

@@ -1,15 +1,24 @@
 /** A member's PeerReceiver. It exists from before the node is created until the member stops. */
 
-import { RequestError } from '../../base/index.ts';
-import { memberIdOf, type RejoinRequest, type RejoinVerdict, type WalMetadata } from '../../codec/index.ts';
+import { type Bytes, type Clock, RequestError } from '../../base/index.ts';
+import {
+  decodePeerRequest,
+  encodePeerResponse,
+  memberIdOf,
+  type RejoinRequest,
+  type RejoinVerdict,
+  type WalMetadata,
+} from '../../codec/index.ts';
 import type { ClusterMember } from '../../machine/index.ts';
 import type { OutgoingSnapshot, PeerReceiver, PeerTransport } from '../../peer/index.ts';
 import type { Wal } from '../../storage/index.ts';
 import type { AppliedState } from '../apply/applied-state.ts';
+import type { StoreComparison } from '../maintenance/store-comparison.ts';
 import { snapshotForPeer } from '../maintenance/take-snapshot.ts';
 import type { Node } from '../node.ts';
 import type { NodeIdentity } from '../node-parts.ts';
 import { DataLostError, EMPTY_LOG_INDEX_MAX, type Exclusions, MemberRemovedError } from './exclusion.ts';
+import { reportOf } from './member-reports.ts';
 
 /** What the network needs of the member. */
 export interface PeerEndpoint extends PeerReceiver {
@@ -74,4 +83,19 @@ export function peerEndpoint(parts: PeerEndpointParts): PeerEndpoint {
     respond: (request) => handlers()?.respond(request) ?? Promise.reject(new RequestError('noLeader')),
     rejoin: (request) => handlers()?.rejoin(request) ?? Promise.reject(new RequestError('noLeader')),
   };
+}
+
+export interface PeerRequestOptions {
+  readonly node: Node;
+  readonly clock: Clock;
+  readonly comparison: Pick<StoreComparison, 'respond'>;
+}
+
+/** Handles the requests of other members. */
+export async function handlePeerRequest({ node, clock, comparison }: PeerRequestOptions, body: Bytes): Promise<Bytes> {
+  const request = decodePeerRequest(body);
+  if (request === undefined) return encodePeerResponse({ kind: 'rejected' });
+  if (request.kind === 'report') return encodePeerResponse({ kind: 'report', report: reportOf(node, clock) });
+  if (request.kind === 'hash') return comparison.respond(request.revision);
+  return encodePeerResponse(await node.leaseKeeper.serve(request));
 }

@@ -5,7 +5,7 @@
  *              -> failed              until the member is restarted
  */
 
-import type { Logger } from '../../base/index.ts';
+import type { Clock, Logger, Timer } from '../../base/index.ts';
 import type { StoredPart } from '../../storage/index.ts';
 
 export type { StoredPart } from '../../storage/index.ts';
@@ -55,5 +55,52 @@ export class DiskSpace {
       disk.part === part && disk.state !== 'failed' ? { ...disk, state } : disk,
     );
     return this.#disks.find((disk) => disk.part === part)?.path;
+  }
+}
+
+/** A member that is elected within so many election timeouts after it has handed over stays the leader. */
+const REST_ELECTIONS = 30;
+
+export interface DiskFullTransferOptions {
+  readonly clock: Clock;
+  readonly electionMs: number;
+  /** Whether this member leads, and one of its disks is full. */
+  readonly leadsFull: () => boolean;
+  readonly handOver: () => Promise<void>;
+}
+
+/**
+ * A leader whose disk is full proposes nothing, so no lease ends. It transfers leadership when the disk becomes full,
+ * and when it is elected with a full disk. If leadership soon comes back, it stays: the other disks may be full, too,
+ * and each election takes space in the logs.
+ */
+export class DiskFullTransfer {
+  readonly #options: DiskFullTransferOptions;
+  #restsUntil = Number.NEGATIVE_INFINITY;
+  #timer: Timer | undefined;
+
+  constructor(options: DiskFullTransferOptions) {
+    this.#options = options;
+  }
+
+  /** Does nothing unless this member leads with a full disk. */
+  handOver(): void {
+    const { clock, electionMs, handOver, leadsFull } = this.#options;
+    if (!leadsFull()) return;
+    this.#restsUntil = clock.now() + REST_ELECTIONS * electionMs;
+    void handOver();
+  }
+
+  leadershipChanged(): void {
+    const { clock, electionMs, leadsFull } = this.#options;
+    this.#timer?.cancel();
+    if (!leadsFull() || clock.now() < this.#restsUntil) return;
+    // The last leader may be stopping. After this time it is known who is there.
+    this.#timer = clock.after(electionMs, () => this.handOver());
+  }
+
+  stop(): void {
+    this.#restsUntil = Number.POSITIVE_INFINITY;
+    this.#timer?.cancel();
   }
 }

@@ -14,8 +14,7 @@
 
 import type { MemoryUse } from '../../mvcc/index.ts';
 import type { MemoryStatus, Proposal } from '../member.ts';
-import { costOf, mayAddData } from '../propose/proposal-cost.ts';
-import { NoSpaceAlarm, type NoSpaceAlarmOptions } from './no-space-alarm.ts';
+import { costOf, mayAddData, NoSpaceAlarm, type NoSpaceAlarmOptions } from './no-space-alarm.ts';
 
 export interface NodeMemoryLimits {
   /** For all of the data. 0: no limit. */

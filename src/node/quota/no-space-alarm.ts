@@ -1,11 +1,14 @@
 /**
- * The NOSPACE alarm, as a member raises it for itself. It goes through the log, so every member rejects the same
- * entries from then on. It stays until an operator or --auto-recover-space disarms it.
+ * What the two quotas share: the cost of a proposal, and the NOSPACE alarm that a member raises for itself. The alarm
+ * goes through the log, so every member rejects the same entries from then on. It stays until an operator or
+ * --auto-recover-space disarms it.
  */
 
 import type { Bytes, Logger } from '../../base/index.ts';
-import { encodeAlarm } from '../../codec/index.ts';
-import type { Machine } from '../../machine/index.ts';
+import { encodeAlarm, type InternalKind } from '../../codec/index.ts';
+import { costBytes, type Machine } from '../../machine/index.ts';
+import { machineRequest } from '../apply/machine-request.ts';
+import type { Proposal } from '../member.ts';
 import type { Proposer } from '../propose/proposer.ts';
 
 const ALARM = 'nospace';
@@ -51,4 +54,15 @@ export class NoSpaceAlarm {
       this.#isProposed = false;
     }
   }
+}
+
+const COSTLY_KINDS: ReadonlySet<InternalKind> = new Set(['put', 'txn', 'leaseGrant']);
+
+export function mayAddData({ kind }: Proposal): boolean {
+  return COSTLY_KINDS.has(kind);
+}
+
+/** The bytes that the proposal adds, 0 if none. Decodes the request, unless that was done. */
+export function costOf({ kind, request, decoded = machineRequest(kind, request) }: Proposal): number {
+  return costBytes(decoded);
 }

@@ -13,8 +13,7 @@
 import type { DurableBackend } from '../../storage/index.ts';
 import type { AppliedState } from '../apply/applied-state.ts';
 import type { Proposal } from '../member.ts';
-import { costOf, mayAddData } from '../propose/proposal-cost.ts';
-import { NoSpaceAlarm, type NoSpaceAlarmOptions } from './no-space-alarm.ts';
+import { costOf, mayAddData, NoSpaceAlarm, type NoSpaceAlarmOptions } from './no-space-alarm.ts';
 
 /**
  * A request that is smaller than the remaining space by this factor always fits: each operation of a transaction costs

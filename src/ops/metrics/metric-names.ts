@@ -6,8 +6,7 @@
  * A metric is listed if this member has a value for it. A constant zero is given only for what cannot happen here.
  */
 
-import { exponential } from './histogram.ts';
-import type { Family } from './metric-registry.ts';
+import { exponential, type Family } from './metric-registry.ts';
 
 export interface Reading extends Family {
   readonly type: 'counter' | 'gauge';

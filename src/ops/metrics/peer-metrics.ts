@@ -3,8 +3,7 @@
  * has left the cluster keeps its last numbers.
  */
 
-import { exponential } from './histogram.ts';
-import type { MetricRegistry, Observe, Sample } from './metric-registry.ts';
+import { exponential, type MetricRegistry, type Observe, type Sample } from './metric-registry.ts';
 
 /** The numbers of the peers, by their ids in hexadecimal. */
 class ByPeer {

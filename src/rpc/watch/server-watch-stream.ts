@@ -46,12 +46,11 @@ import {
 } from '../../watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream } from '../../wire/index.ts';
 import { isChunked, type Messages } from './delivery.ts';
-import type { ReviewedStream } from './permission-review.ts';
 import { ProgressTicker } from './progress-ticker.ts';
 import type { Control } from './response-encoder.ts';
 import type { Sending, SentCounts } from './send-loops.ts';
 import type { WatchPermissions } from './watch-authorizer.ts';
-import type { WatchService } from './watch-service.ts';
+import type { ReviewedStream, WatchService } from './watch-service.ts';
 
 /** Responses that may wait in ctrlStream. At this number the stream is not read. */
 export const CONTROL_RESPONSES_MAX = 16;

@@ -3,11 +3,10 @@
 import { Scheduler } from '../../scheduler/index.ts';
 import type { Method } from '../../wire/index.ts';
 import { Delivery } from './delivery.ts';
-import { PermissionReview } from './permission-review.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import { SendLoops } from './send-loops.ts';
 import { ServerWatchStream } from './server-watch-stream.ts';
-import type { WatchService, WatchServiceOptions } from './watch-service.ts';
+import { PermissionReview, type WatchService, type WatchServiceOptions } from './watch-service.ts';
 
 /** A fragment may be larger than the largest request by this. */
 const FRAGMENT_OVERHEAD_BYTES: number = 512 * 1024;

@@ -4,7 +4,6 @@ import type { Clock, Failpoints, Prng } from '../../base/index.ts';
 import type { Scheduler } from '../../scheduler/index.ts';
 import type { WatchableStore } from '../../watch/index.ts';
 import type { Delivery } from './delivery.ts';
-import type { PermissionReview } from './permission-review.ts';
 import type { HeaderSource, ResponseEncoder } from './response-encoder.ts';
 import type { SendLoops, SentObserver } from './send-loops.ts';
 import type { WatchAccess } from './watch-authorizer.ts';
@@ -33,4 +32,48 @@ export interface WatchService {
   readonly sendLoops: SendLoops;
   /** Knows all open streams. */
   readonly review: PermissionReview;
+}
+
+export interface ReviewedStream {
+  /** Checks the watchers, unless that was done since the last change. */
+  review(): void;
+}
+
+/**
+ * Has every watch stream check its watchers after a change of users, roles or permissions. There may be a million
+ * streams, so they are visited in time slices. A stream that has something to send before it was visited checks first:
+ *
+ *     change 7    stream a checks   stream b checks | next slice: stream c checks ...
+ *     stream z has an event: it has seen change 6, so it checks, and then sends
+ */
+export class PermissionReview {
+  readonly streams: Set<ReviewedStream> = new Set<ReviewedStream>();
+  readonly #scheduler: Scheduler;
+  #changes = 0;
+  /** The streams that are still to be visited. */
+  #left: Iterator<ReviewedStream> | undefined;
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+  }
+
+  get changes(): number {
+    return this.#changes;
+  }
+
+  changed(): void {
+    this.#changes++;
+    const isVisiting = this.#left !== undefined;
+    this.#left = this.streams.values();
+    if (!isVisiting) this.#scheduler.run(() => this.#visit());
+  }
+
+  #visit(): void {
+    for (let next = this.#left?.next(); next?.done === false; next = this.#left?.next()) {
+      next.value.review();
+      if (!this.#scheduler.hasTime()) return this.#scheduler.defer(() => this.#visit());
+    }
+    this.#left = undefined;
+    return undefined;
+  }
 }

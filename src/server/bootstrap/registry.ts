@@ -19,7 +19,6 @@ import {
 } from '../../config/index.ts';
 import { pause } from '../../scheduler/index.ts';
 import { readCredential } from '../../tls/index.ts';
-import type { OwnMember } from './srv-records.ts';
 
 /** Pause between two polls of the registry. */
 const POLL_MS = 1000;
@@ -29,7 +28,7 @@ const REJECTIONS: ReadonlySet<ClientError['code']> = new Set(['authFailed', 'per
 
 export interface RegistryOptions {
   readonly discovery: ClusterDiscovery;
-  readonly own: OwnMember;
+  readonly own: InitialMember;
   readonly clock: Clock;
   readonly logger: Logger;
 }

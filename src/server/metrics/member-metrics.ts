@@ -1,9 +1,12 @@
 /** Connects the parts of a member to its metrics. A part either reports events or is read at a scrape. */
 
 import { CLUSTER_VERSION, type Clock, type Logger, SERVER_VERSION, Status } from '../../base/index.ts';
-import type { BootedNode, NodeIdentity, NodeObserver } from '../../node/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import type { BootedNode, MemberStatus, NodeIdentity, NodeObserver, ResponseBudget } from '../../node/index.ts';
 import {
+  type Counts,
   createMetrics,
+  type Live,
   type Metrics,
   type MetricsOptions,
   RateLimitedLog,
@@ -12,8 +15,8 @@ import {
 } from '../../ops/index.ts';
 import { METHOD_TABLE, type SentObserver } from '../../rpc/index.ts';
 import type { BackendOptions, WalOptions } from '../../storage/index.ts';
+import type { WatchableStore } from '../../watch/index.ts';
 import type { CallObserver } from '../../wire/index.ts';
-import { storeGauges } from './store-gauges.ts';
 
 /** The sources that are read at each scrape. */
 export type MetricsSource = Pick<MetricsOptions, 'live' | 'alarms' | 'disks' | 'repairs'> & {
@@ -209,5 +212,42 @@ function live({ node, wal }: BootedNode): ReturnType<MetricsSource['live']> {
     walBytes: wal.bytesWritten,
     leasesRenewed: node.leaseKeeper.counts.renewed,
     leasesExpired: node.leaseKeeper.counts.expired,
+  };
+}
+
+/** What the metrics of members and of replicas read alike. */
+export function storeGauges(
+  { counters, currentRevision, compactRevision, keys }: Store,
+  { gauges }: WatchableStore,
+  { leader, committedIndex, appliedIndex, sizeBytes, sizeInUseBytes, quotaBytes }: MemberStatus,
+  budget: ResponseBudget,
+): Partial<Live & Counts> {
+  return {
+    hasLeader: leader !== 0n,
+    proposalsCommitted: committedIndex,
+    proposalsApplied: appliedIndex,
+    quotaBytes,
+    responseBytes: budget.usedBytes,
+    responseQuotaBytes: budget.bytesMax,
+    responsesWaiting: budget.waiting,
+    responsesTooLarge: budget.rejections.tooLarge,
+    responsesTimedOut: budget.rejections.timedOut,
+    responsesStalled: budget.rejections.stalled,
+    currentRevision,
+    compactRevision,
+    keys,
+    sizeBytes,
+    sizeInUseBytes,
+    watchStreams: gauges.watchStreams,
+    watchers: gauges.watchers,
+    slowWatchers: gauges.slowWatchers,
+    pendingEvents: gauges.pendingEvents,
+    events: gauges.eventsTotal,
+    puts: counters.puts,
+    deletes: counters.deletes,
+    ranges: counters.ranges,
+    txns: counters.txns,
+    putBytes: counters.putBytes,
+    compactedKeys: counters.removedRecords,
   };
 }

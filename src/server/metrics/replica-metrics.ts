@@ -1,8 +1,7 @@
 /** A replica's metrics: those of a member as far as they apply, and how far the replica is behind. */
 
 import type { Replica } from '../../replica/index.ts';
-import type { MemberMetricsOptions, MetricsSource } from './member-metrics.ts';
-import { storeGauges } from './store-gauges.ts';
+import { type MemberMetricsOptions, type MetricsSource, storeGauges } from './member-metrics.ts';
 
 const SECOND_MS = 1000;
 

@@ -28,13 +28,12 @@ import {
   STREAM_ID_MAX,
 } from './frame.ts';
 import { FrameParser, type FrameSink } from './frame-parser.ts';
+import { PingPolicy, ResetPolicy } from './frame-policies.ts';
 import { HeaderDecoder } from './header-decoder.ts';
 import { HttpStream } from './http-stream.ts';
 import { Keepalive } from './keepalive.ts';
 import * as limits from './limits.ts';
-import { PingPolicy } from './ping-policy.ts';
 import { type HttpHead, type NoHead, OpenBlock, type RequestHead, RequestHeads } from './request-head.ts';
-import { ResetPolicy } from './reset-policy.ts';
 import { httpRejection, trailersOnly } from './response-headers.ts';
 import { INITIAL_SETTINGS, ownSettings, settingsAfter, windowAdded } from './settings.ts';
 import { type MethodRoute, Stream } from './stream.ts';

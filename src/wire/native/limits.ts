@@ -72,13 +72,13 @@ export const CONTROL_FRAMES_PER_SECOND_MAX = 1000;
 /** SETTINGS cost more than other frames, because each may touch every stream. Beyond: disconnected. */
 export const SETTINGS_PER_SECOND_MAX = 50;
 
-/** Calls that are reset for no good reason (see reset-policy.ts), or that break the rules. Beyond: disconnected. */
+/** Calls that are reset for no good reason (see frame-policies.ts), or that break the rules. Beyond: disconnected. */
 export const RESETS_PER_SECOND_MAX = 1000;
 
 /** A call that is reset sooner than this was wasted work. */
 export const RESET_EARLY_MS = 10;
 
-/** PINGs that come too early (see ping-policy.ts) before the client is disconnected. */
+/** PINGs that come too early (see frame-policies.ts) before the client is disconnected. */
 export const PING_STRIKES_MAX = 2;
 
 /** The time from a client's first byte to its first SETTINGS. Beyond: disconnected. */

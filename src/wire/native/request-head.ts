@@ -10,7 +10,7 @@
  */
 
 import { Status } from '../../base/index.ts';
-import { timeoutMsOf } from '../grpc-timeout.ts';
+import { timeoutMsOf } from '../call-status.ts';
 import type { CallStatus } from '../port.ts';
 import { ConnectionError, Http2Code } from './frame.ts';
 import type { HeaderDecoder } from './header-decoder.ts';

@@ -1,8 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { FAILPOINTS } from '../../../src/base/index.ts';
 import { ArmedFailpoints } from '../../../src/ops/failpoints/armed-failpoints.ts';
-import { FailpointServer } from '../../../src/ops/failpoints/failpoint-server.ts';
-import { openGofail } from '../../../src/ops/index.ts';
+import { FailpointServer, openGofail } from '../../../src/ops/index.ts';
 import { MemoryLogger } from '../../support/memory-logger.ts';
 
 const logger = new MemoryLogger();

@@ -7,7 +7,7 @@ import { type RangeOperation, type RangeResult, Store } from '../../../src/mvcc/
 import { childrenOf, type FoundKey, firstKeysIn, keysWith } from '../../../src/rpc/http/console/children.ts';
 import { ConsoleFiles } from '../../../src/rpc/http/console/files.ts';
 import { jsonCall } from '../../../src/rpc/http/console/json-call.ts';
-import { rejectionOfCall, rejectionOfName } from '../../../src/rpc/http/console/visitor.ts';
+import { rejectionOfCall, rejectionOfName } from '../../../src/rpc/http/console/response.ts';
 import type { HttpExchange } from '../../../src/wire/index.ts';
 import { RecordMap } from '../../support/record-map.ts';
 import { SteppedClock } from '../../support/stepped-clock.ts';

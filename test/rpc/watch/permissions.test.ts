@@ -5,7 +5,7 @@
 
 import { expect, test } from 'vitest';
 import type { AuthRequest } from '../../../src/auth/index.ts';
-import { PermissionReview } from '../../../src/rpc/watch/permission-review.ts';
+import { PermissionReview } from '../../../src/rpc/watch/watch-service.ts';
 import { Scheduler } from '../../../src/scheduler/index.ts';
 import { FakeMember } from '../../support/fake-member.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';

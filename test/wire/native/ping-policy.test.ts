@@ -1,9 +1,9 @@
 /** The clock of a connection: PINGs that come too often, and clients that are silent. */
 
 import { expect, test } from 'vitest';
+import { PingPolicy } from '../../../src/wire/native/frame-policies.ts';
 import { Keepalive } from '../../../src/wire/native/keepalive.ts';
 import { RateLimit } from '../../../src/wire/native/limits.ts';
-import { PingPolicy } from '../../../src/wire/native/ping-policy.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 test.each([

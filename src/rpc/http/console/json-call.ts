@@ -14,7 +14,7 @@ import {
   uncancelled,
 } from '../../../wire/index.ts';
 import type { Callers } from '../../auth/callers.ts';
-import { errorBody, httpStatusOf } from '../gateway/http-status.ts';
+import { errorBody, httpStatusOf } from '../gateway/json-response.ts';
 import { respond } from './response.ts';
 
 const REQUEST_BYTES_MAX: number = 64 * 1024;

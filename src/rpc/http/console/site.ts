@@ -3,14 +3,13 @@
  *
  *     GET  /                     a browser is sent to /console/, anybody else gets one line of text
  *     GET  /console/...          the page: one document and its assets
- *     POST /console/api/...      the page's calls; served to its own pages only (visitor.ts)
+ *     POST /console/api/...      the page's calls; served to its own pages only (response.ts)
  */
 
 import { WATCHRAFT_VERSION } from '../../../base/index.ts';
 import type { ExchangeHandler, HttpExchange } from '../../../wire/index.ts';
 import { ConsoleFiles } from './files.ts';
-import { respond, respondRejected } from './response.ts';
-import { rejectionOfCall, rejectionOfName } from './visitor.ts';
+import { rejectionOfCall, rejectionOfName, respond, respondRejected } from './response.ts';
 
 export interface ConsoleSiteOptions {
   /** The directory of the built pages. */

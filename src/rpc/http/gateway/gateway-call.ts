@@ -25,9 +25,8 @@ import {
   type MethodObserver,
   OK,
 } from '../../../wire/index.ts';
-import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
 import { CHUNK_BYTES, JsonChunks } from './json-chunks.ts';
-import { jsonOf } from './json-response.ts';
+import { errorBody, errorLine, httpStatusOf, jsonOf } from './json-response.ts';
 import type { Shape } from './shape.ts';
 
 const JSON_HEADERS = { 'Content-Type': 'application/json', 'Grpc-Metadata-Content-Type': 'application/grpc' };

@@ -26,8 +26,8 @@ import {
 } from '../../../wire/index.ts';
 import { METHOD_TABLE } from '../../method-table.ts';
 import { GatewayCall } from './gateway-call.ts';
-import { errorBody, httpStatusOf } from './http-status.ts';
 import { requestOf } from './json-request.ts';
+import { errorBody, httpStatusOf } from './json-response.ts';
 import { JsonError } from './json-text.ts';
 import { JsonValues } from './json-values.ts';
 import { type MethodShape, Shapes } from './shape.ts';
