@@ -20,7 +20,7 @@ export interface Clock {
 /** The longest delay that the platform's timers take: 24.8 days. They fire at once for a longer one. */
 export const TIMER_MS_MAX: number = 2 ** 31 - 1;
 
-/** Waits any delay with the platform's timers, several in a row for a long one. `set` sets one of them. */
+/** A timer for any delay, made of several platform timers in a row if it is long. `set` sets one of them. */
 export function longTimer(delayMs: number, fire: () => void, set: Clock['after']): Timer {
   if (delayMs <= TIMER_MS_MAX) return set(delayMs, fire);
   let part = set(TIMER_MS_MAX, () => {

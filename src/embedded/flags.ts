@@ -38,7 +38,7 @@ export interface ServerFlags {
   readonly grpcKeepaliveInterval?: number | string | undefined;
   /** Time to wait for a ping response before disconnecting; 0: no pings. Default: 20s. */
   readonly grpcKeepaliveTimeout?: number | string | undefined;
-  /** The HTTP/2 under gRPC: 'native', or the library 'grpc-js'. Default: native. */
+  /** HTTP/2 implementation: 'native', or the library 'grpc-js'. Default: native. */
   readonly wire?: 'native' | 'grpc-js' | undefined;
   /** Let several processes listen on one port. Default: false. */
   readonly socketReusePort?: boolean | undefined;
@@ -58,13 +58,13 @@ export interface ServerFlags {
   readonly discoveryDialTimeout?: number | string | undefined;
   /** How long the discovery service may take to respond. Default: 5s. */
   readonly discoveryRequestTimeout?: number | string | undefined;
-  /** Speak to the discovery service without TLS. Default: true. */
+  /** Connect to the discovery service without TLS. Default: true. */
   readonly discoveryInsecureTransport?: boolean | undefined;
   /** Do not check the discovery service's certificate. Default: false. */
   readonly discoveryInsecureSkipTlsVerify?: boolean | undefined;
   /** Client certificate for the discovery service. */
   readonly discoveryCert?: string | undefined;
-  /** Its key. */
+  /** Private key of that certificate. */
   readonly discoveryKey?: string | undefined;
   /** CA bundle that verifies the discovery service. */
   readonly discoveryCacert?: string | undefined;
@@ -92,13 +92,13 @@ export interface ServerFlags {
   readonly autoRecoverSpaceMinHistory?: string | undefined;
   /** Certificate of the client port. */
   readonly certFile?: string | undefined;
-  /** Its key. */
+  /** Private key of that certificate. */
   readonly keyFile?: string | undefined;
-  /** Require clients to show a certificate. Default: false. */
+  /** Require client certificates. Default: false. */
   readonly clientCertAuth?: boolean | undefined;
   /** Certificate for the member's calls to itself; by default --cert-file. */
   readonly clientCertFile?: string | undefined;
-  /** Its key. */
+  /** Private key of that certificate. */
   readonly clientKeyFile?: string | undefined;
   /** Revocation lists for client certificates. */
   readonly clientCrlFile?: string | undefined;
@@ -110,13 +110,13 @@ export interface ServerFlags {
   readonly autoTls?: boolean | undefined;
   /** Certificate of the peer port. */
   readonly peerCertFile?: string | undefined;
-  /** Its key. */
+  /** Private key of that certificate. */
   readonly peerKeyFile?: string | undefined;
-  /** Require members to show a certificate. Default: false. */
+  /** Require certificates from other members. Default: false. */
   readonly peerClientCertAuth?: boolean | undefined;
   /** Certificate for calls to members; by default --peer-cert-file. */
   readonly peerClientCertFile?: string | undefined;
-  /** Its key. */
+  /** Private key of that certificate. */
   readonly peerClientKeyFile?: string | undefined;
   /** CA bundle that verifies peer certificates. */
   readonly peerTrustedCaFile?: string | undefined;
@@ -150,7 +150,7 @@ export interface ServerFlags {
   readonly authTokenTtl?: number | undefined;
   /** 'extensive' also measures the duration of each method. Default: basic. */
   readonly metrics?: string | undefined;
-  /** Where else to serve /metrics and /health. */
+  /** Further addresses for /metrics and /health. */
   readonly listenMetricsUrls?: string | readonly string[] | undefined;
   /** The page at /console/: 'true', 'read-only' or 'false'. Default: true. */
   readonly console?: boolean | 'read-only' | undefined;
@@ -182,7 +182,7 @@ export interface ServerFlags {
   readonly peerSkipClientSanVerification?: boolean | undefined;
   /** How often a watcher without events gets a progress notification. Default: 10m. */
   readonly watchProgressNotifyInterval?: number | string | undefined;
-  /** Log entries that take longer to apply. Default: 100ms. */
+  /** Warn of entries that take longer to apply. Default: 100ms. */
   readonly warningApplyDuration?: number | string | undefined;
   /** Most learners in the cluster. Default: 1. */
   readonly maxLearners?: number | undefined;

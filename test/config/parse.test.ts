@@ -187,7 +187,7 @@ test('every request that is accepted fits into a message between members', () =>
 test('a flag without effect causes a warning with the reason; one that cannot be honoured is rejected', () => {
   const idle = ['--max-wals=9', '--pre-vote=false', '--experimental-downgrade-check-time=1s', '--snapshot'];
   expect(serve(idle).notes).toEqual([
-    'warn: flags that have no effect {"--max-wals":"the log keeps what it needs","--pre-vote":"always so",' +
+    'warn: flags that have no effect {"--max-wals":"the log keeps what it needs","--pre-vote":"always on",' +
       '"--downgrade-check-time":"it is known at once","--snapshot":"etcd ignores it, too"}',
   ]);
   expect(rejection(['--enable-v2'])).toBe('--enable-v2 cannot be had: the v2 API is not served.');

@@ -87,8 +87,7 @@ interface Sample {
 }
 
 /**
- * Prometheus with the project's rules, and with its configuration but for where the members are and how often they are
- * asked.
+ * Prometheus with the project's rules, and its configuration except for the targets and the scrape interval.
  */
 async function startPrometheus(directory: string, endpoints: readonly string[]): Promise<ChildProcess> {
   cpSync(resolve(TOP, 'deploy/prometheus'), directory, { recursive: true });

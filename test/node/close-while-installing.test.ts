@@ -1,5 +1,5 @@
 /**
- * A member that is asked to stop while a snapshot replaces its state ends gracefully, with the snapshot in
+ * A member that is stopped while a snapshot replaces its state ends gracefully, with the snapshot in
  * its log.
  */
 

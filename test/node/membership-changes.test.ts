@@ -5,7 +5,7 @@ import { raftId } from '../../src/codec/index.ts';
 import type { ClusterMember } from '../../src/node/index.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 
-/** The delay of a follower's request to the leader, and of the response. */
+/** The latency of a follower's request to the leader, and of the response. */
 const WAY_MS = 100;
 
 let cluster: MemoryCluster;
@@ -37,13 +37,13 @@ async function learner(): Promise<ClusterMember> {
   return added;
 }
 
-/** Asks the follower for a change, which it has found good by the end. */
-async function onItsWay<T>(ask: () => Promise<T>): Promise<Promise<T>[]> {
+/** Requests a change from the follower. Resolves when the follower has validated it, and the proposal is in flight. */
+async function inFlight<T>(request: () => Promise<T>): Promise<Promise<T>[]> {
   cluster.network.setLink(raftId(follower.id), raftId(leader.id), { delayMsMin: WAY_MS, delayMsMax: WAY_MS });
-  const asked = ask();
-  asked.catch(() => undefined);
+  const requested = request();
+  requested.catch(() => undefined);
   await cluster.pass(1.5 * WAY_MS);
-  return [asked];
+  return [requested];
 }
 
 test('a cluster of one accepts a second member, also if the first one crashes at that moment', async () => {
@@ -63,7 +63,7 @@ test('a cluster of one accepts a second member, also if the first one crashes at
 
 test('a learner that is removed during its promotion stays removed', async () => {
   const { id } = await learner();
-  const [promoted] = await onItsWay(() => follower.node.changes.promote(id));
+  const [promoted] = await inFlight(() => follower.node.changes.promote(id));
   await cluster.settled(leader.node.changes.remove(id));
   await expect(cluster.settled(promoted as Promise<void>)).rejects.toMatchObject({ code: 'memberNotFound' });
   expect(voters()).toEqual([1n, 2n, 3n]);
@@ -116,24 +116,24 @@ test('without a majority a change is rejected as unhealthy, before etcdctl gives
   for (const member of cluster.followers()) await member.kill();
   await cluster.until(() => leader.node.leader === 0n);
   const { changes } = leader.node;
-  const asked = [changes.add(['http://m4:2380'], false), changes.add(['http://m5:2380'], true), changes.remove(2n)];
-  const codes = asked.map((change) => change.then(String, ({ code }: { code: string }) => code));
+  const requested = [changes.add(['http://m4:2380'], false), changes.add(['http://m5:2380'], true), changes.remove(2n)];
+  const codes = requested.map((change) => change.then(String, ({ code }: { code: string }) => code));
   await cluster.pass(4000);
   expect(await Promise.all(codes)).toEqual(['unhealthy', 'unhealthy', 'unhealthy']);
 });
 
 test.each(['the leader', 'a follower'])(
   'while a voter hangs, %s rejects what would stop the cluster',
-  async (asked) => {
+  async (requested) => {
     const [, hung] = cluster.followers() as [MemoryMember, MemoryMember];
     // Its connections stay open.
     for (const other of [leader, follower]) cluster.network.setLink(raftId(hung.id), raftId(other.id), { lossRate: 1 });
     await cluster.pass(2500);
-    const { changes } = asked === 'the leader' ? leader.node : follower.node;
+    const { changes } = requested === 'the leader' ? leader.node : follower.node;
     const codeOf = (change: Promise<unknown>): Promise<string> =>
       cluster.settled(change.then(String, ({ code }: { code: string }) => code));
     expect(await codeOf(changes.add(['http://m4:2380'], false))).toBe('unhealthy');
-    expect(await codeOf(changes.remove((asked === 'the leader' ? follower : leader).id))).toBe('unhealthy');
+    expect(await codeOf(changes.remove((requested === 'the leader' ? follower : leader).id))).toBe('unhealthy');
     expect(voters()).toHaveLength(3);
     expect(await codeOf(changes.remove(hung.id))).toBe('undefined');
     expect(await codeOf(changes.add(['http://m4:2380'], true))).toBe('[object Object]');

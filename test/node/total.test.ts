@@ -123,8 +123,8 @@ test.each([1, 2, 3, 4])(
       expect(state.backend.applied.index).toBe(index);
       for (let i = 0; i < 500; i++) {
         const { kind, request } = requests.next();
-        const asked = machineRequest(kind, request);
-        const applied = state.machine.apply(asked, requests.author(state.machine.auth.revision), ++index);
+        const decoded = machineRequest(kind, request);
+        const applied = state.machine.apply(decoded, requests.author(state.machine.auth.revision), ++index);
         if (!applied.ok) continue;
         kinds.add(kind);
         if (applied.result.kind === 'compaction') while (!applied.result.job.step(100));

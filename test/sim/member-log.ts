@@ -126,7 +126,7 @@ export class MemberLog {
     this.appended.apply(call);
     if (call.kind === 'append') this.#report(call.entries);
     this.#underWay.push(call);
-    // Registered first: whoever waits for the same promise finds it done.
+    // Registered first: other waiters for the same promise find it done.
     const finished = (): void => {
       ensure(this.#underWay[0] === call, () => 'calls of the log come to their end out of order');
       this.#underWay.shift();

@@ -140,8 +140,8 @@ export class Operator {
   }
 
   /**
-   * Brings the processes into line with what the cluster says of itself: a change whose response was lost may have been
-   * made. `asked` must know of everything that is committed.
+   * Starts and stops processes to match the cluster's membership: a change whose response was lost may have been made.
+   * `contact` must have applied everything that is committed.
    */
   reconcile(contact: SimulatedMember): void {
     const { members } = this.#options;
@@ -161,10 +161,10 @@ export class Operator {
   }
 
   /**
-   * The second of two may be needed before anybody can lead and tell of it: then the first one's log does, if nobody
-   * has heard that it was added.
+   * A cluster of two has no leader until its second voter runs. If the response to that addition was lost, the operator
+   * finds the new member in the first one's log.
    */
-  completePair(): void {
+  startSecondVoter(): void {
     const [first, ...others] = this.#options.members().filter(({ isRemoved }) => !isRemoved);
     if (others.length === 0) this.#createUnknown(first?.life?.node?.peers.members() ?? []);
   }

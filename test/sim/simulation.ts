@@ -358,7 +358,7 @@ export class Simulation {
   #reconcile(): void {
     const isComplete = (member: SimulatedMember): boolean => member.look()?.applied === this.#history.lastIndex;
     const leader = this.#members.find((member) => member.serving?.isLeader === true && isComplete(member));
-    if (leader === undefined) this.#operator.completePair();
+    if (leader === undefined) this.#operator.startSecondVoter();
     else this.#operator.reconcile(leader);
   }
 

@@ -105,7 +105,7 @@ export class Watchers {
     });
   }
 
-  /** From now on everybody reads at once, and whoever has no stream gets one. */
+  /** From now on all clients read at once, and each one without a stream opens one. */
   hurry(): void {
     for (const stream of this.#streams) {
       stream.paceMs = READ_AT_ONCE;

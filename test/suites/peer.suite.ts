@@ -123,7 +123,7 @@ export function peerSuite(name: string, makeWorld: () => PeerWorld): void {
       const [one, two] = await pair(world);
       one.transport.setPeers([]);
       one.transport.send([heartbeat('1', '2', 1), heartbeat('1', '9', 1)]);
-      // Messages are sent at the end of the tick. From the next turn on the peer is there again.
+      // Messages are sent at the end of the tick. From the next tick on the peer is reachable again.
       await new Promise((resolve) => void setImmediate(resolve));
       one.transport.setPeers([two.address]);
       one.transport.send([heartbeat('1', '2', 2)]);
