@@ -5,6 +5,6 @@
 
 export { Balancer } from './balancer.ts';
 export * from './failure.ts';
-export { type FailoverClock, HEALTH_METHOD, type ProbeDone } from './health-probe.ts';
-export type { Route, RouteConnection } from './route.ts';
+export { HEALTH_METHOD, type ProbeDone } from './health-probe.ts';
+export type { Route } from './route.ts';
 export { type LoginResult, NO_TOKEN, TokenCache } from './token-cache.ts';

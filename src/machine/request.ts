@@ -1,4 +1,4 @@
-/** The decoded requests of the log to the machine. */
+/** The decoded requests that the state machine applies, one for each log entry. */
 
 import type { AuthRequest } from '../auth/index.ts';
 import type { Bytes } from '../base/index.ts';

@@ -11,7 +11,7 @@ export * from './key-value.ts';
 export * from './operation.ts';
 export { collectRange } from './range.ts';
 export { StoreCorruptError } from './restore.ts';
-export type { LeaseBook, MemoryUse, StoreCounters } from './state.ts';
+export type { LeaseBook, MemoryUse } from './state.ts';
 export { finish, KEYS_PER_STEP, type Steps } from './steps.ts';
 export * from './store.ts';
 export { mayWrite } from './txn.ts';

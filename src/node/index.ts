@@ -1,6 +1,6 @@
 /**
- * One member. boot.ts opens its data and creates the node (node.ts). A write goes through proposer.ts, raft-log.ts and
- * applier.ts, a read through reader.ts.
+ * One member. boot.ts opens its data and creates the node (node.ts). A write goes through propose/proposer.ts,
+ * log/raft-log.ts and apply/applier.ts, a read through read/reader.ts.
  */
 
 export { ReplaceableStore, restoreAll } from './apply/replaceable-store.ts';

@@ -1,10 +1,9 @@
 /**
- * The transport between members. Start at transport.ts, the interface. peer-link.ts carries messages,
- * snapshot-upload.ts and incoming-snapshot.ts whole stores, grpc-transport.ts requests.
+ * The transport between members. Start at transport.ts, the interface. peer-link.ts carries Raft messages,
+ * snapshot-upload.ts and incoming-snapshot.ts carry snapshots, and grpc-transport.ts carries requests.
  */
 
 export * from './channel.ts';
-export { channelOpener, type OpenChannel, type PeerTls } from './channel.ts';
 export * from './grpc-transport.ts';
 export { helloTo } from './hello.ts';
 export * from './interruption.ts';

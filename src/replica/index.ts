@@ -9,5 +9,5 @@ export * from './replica-methods.ts';
 export type { UpstreamConnection } from './upstream/connection.ts';
 export type { Problem } from './upstream/link.ts';
 export type { UpstreamUser } from './upstream/login.ts';
-export { isStaleToken, Upstream, type UpstreamOptions } from './upstream/upstream.ts';
+export { isStaleToken, Upstream } from './upstream/upstream.ts';
 export { CompactedUpstreamError, UpstreamWatch } from './upstream/upstream-watch.ts';

@@ -6,7 +6,7 @@
 import type { Method, UnaryHandler } from '../wire/index.ts';
 
 /**
- * Who may call a method (auth/guard.ts).
+ * Who may call a method (auth/callers.ts).
  *
  *     open      anybody
  *     user      any authenticated user

@@ -3,7 +3,7 @@
 import { assert } from '../base/index.ts';
 import type { WatchableStore } from '../watch/index.ts';
 import { intercept, type Method, type Methods } from '../wire/index.ts';
-import { guard } from './auth/guard.ts';
+import { guard } from './auth/callers.ts';
 import { type AuthOptions, authMethods } from './auth.ts';
 import { clusterMethods } from './cluster.ts';
 import { healthMethods, type ServingState } from './health.ts';

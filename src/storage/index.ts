@@ -29,11 +29,10 @@ export { SNAPSHOTS_OPEN_MAX, type SnapshotContents, StateSnapshot } from './back
 export { claimDirectory, upgradeFormat, writable } from './datadir/claim-directory.ts';
 export * from './datadir/data-directory.ts';
 export type { IndexFile } from './datadir/index-file.ts';
-export { type ReplacementSource, replaceStore } from './datadir/replace-store.ts';
+export { replaceStore } from './datadir/replace-store.ts';
 export { SNAPSHOTS_STAGED_MAX, type StagedSnapshot } from './datadir/store-directory.ts';
 export * from './disk/disk.ts';
 export * from './disk/node-disk.ts';
 export * from './wal/wal.ts';
-export type { WalCut } from './wal/wal-end.ts';
 export * from './wal/wal-error.ts';
 export { hasWal } from './wal/wal-reader.ts';

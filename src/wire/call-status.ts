@@ -36,12 +36,22 @@ export function callStatusOf(error: unknown): CallStatus | undefined {
 /** What a client sees of a bug of the server. The log has the error itself. */
 export const INTERNAL: CallStatus = { code: Status.internal, message: 'internal error' };
 
+/** The status for any error. A bug of the server is passed to `onError`. */
+export function reportedStatusOf(
+  error: unknown,
+  method: string,
+  onError: (method: string, error: unknown) => void,
+): CallStatus {
+  const status = callStatusOf(error);
+  if (status === undefined) onError(method, error);
+  return status ?? INTERNAL;
+}
+
 const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
 
 /**
  * The header grpc-timeout, which the JSON gateway reads as well: '5S' means that the client waits for five seconds.
- *
- * In milliseconds. Undefined if the text is no such timeout.
+ * Returns milliseconds, or undefined if the text is not valid.
  */
 export function timeoutMsOf(text: string): number | undefined {
   const [, digits = '', unit = ''] = /^(\d{1,8})([HMSmun])$/.exec(text) ?? [];

@@ -4,7 +4,6 @@
  */
 
 export * from './call-status.ts';
-export { CallError, callStatusOf, INTERNAL, OK, STOPPED } from './call-status.ts';
 export * from './client-port.ts';
 export * from './held-bytes.ts';
 export * from './held-stream.ts';

@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { Status } from '../../src/base/index.ts';
 import { ServingState, services } from '../../src/rpc/index.ts';
-import { CHECKS_WITHOUT_LEADER_MAX, LeaderBound } from '../../src/rpc/leader-bound.ts';
+import { CHECKS_WITHOUT_LEADER_MAX, LeaderBound } from '../../src/rpc/preconditions.ts';
 import { WatchableStore } from '../../src/watch/index.ts';
 import type { CallContext, CallStatus, DuplexStream, SendStream } from '../../src/wire/index.ts';
 import { FakeMember } from '../support/fake-member.ts';

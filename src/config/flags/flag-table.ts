@@ -11,7 +11,7 @@
  */
 
 import { closest } from '../../base/index.ts';
-import { type Flag, idle, oneOf, type Section, used, writtenAs } from './flag.ts';
+import { type Flag, idle, oneOf, type Section, used } from './flag.ts';
 import { OLDER, ONCE_EXPERIMENTAL } from './legacy-flags.ts';
 
 const MEMBER: readonly Flag[] = [
@@ -20,14 +20,8 @@ const MEMBER: readonly Flag[] = [
   used('wal-dir', 'string', '', 'Directory of the log, to put it on another disk.'),
   used('snapshot-count', 'unsigned', '10000', 'Entries between two checkpoints, from which a restart replays the log.'),
   idle('max-snapshots', 'unsigned', '5', 'Snapshot files to keep.', 'the store is its own snapshot'),
-  writtenAs(
-    'milliseconds',
-    used('heartbeat-interval', 'unsigned', '100', "Milliseconds between a leader's heartbeats."),
-  ),
-  writtenAs(
-    'milliseconds',
-    used('election-timeout', 'unsigned', '1000', 'Milliseconds without a leader before an election.'),
-  ),
+  used('heartbeat-interval', 'unsigned', '100', "Milliseconds between a leader's heartbeats.", 'milliseconds'),
+  used('election-timeout', 'unsigned', '1000', 'Milliseconds without a leader before an election.', 'milliseconds'),
   used('initial-election-tick-advance', 'boolean', 'true', 'Shorten the first election timeout after a start.'),
   used('listen-peer-urls', 'urls', 'http://localhost:2380', 'Where to listen for other members.'),
   used('listen-client-urls', 'urls', 'http://localhost:2379', 'Where to listen for clients, gRPC and HTTP/1.'),
@@ -40,37 +34,28 @@ const MEMBER: readonly Flag[] = [
     "Keep the process's memory from being swapped out.",
     'turn swap off for the service: MemorySwapMax=0',
   ),
-  writtenAs(
+  used(
+    'quota-backend-bytes',
+    'integer',
+    '0',
+    'Size of the store at which writes are rejected; 0: 2 GiB, -1: no limit.',
     'bytes',
-    used(
-      'quota-backend-bytes',
-      'integer',
-      '0',
-      'Size of the store at which writes are rejected; 0: 2 GiB, -1: no limit.',
-    ),
   ),
-  writtenAs(
+  used(
+    'quota-memory-bytes',
+    'integer',
+    '0',
+    'Memory of keys at which writes are rejected; 0: what fits, -1: no limit.',
     'bytes',
-    used(
-      'quota-memory-bytes',
-      'integer',
-      '0',
-      'Memory of keys at which writes are rejected; 0: what fits, -1: no limit.',
-    ),
   ),
-  writtenAs(
+  used(
+    'quota-response-bytes',
+    'unsigned',
+    '0',
+    'Memory for the large responses of all clients; 0: an eighth of all.',
     'bytes',
-    used(
-      'quota-response-bytes',
-      'unsigned',
-      '0',
-      'Memory for the large responses of all clients; 0: an eighth of all.',
-    ),
   ),
-  writtenAs(
-    'bytes',
-    used('backend-cache-bytes', 'unsigned', '0', 'Memory for cached values; 0: a 32nd of all, up to 32 MiB.'),
-  ),
+  used('backend-cache-bytes', 'unsigned', '0', 'Memory for cached values; 0: a 32nd of all, up to 32 MiB.', 'bytes'),
   idle('backend-bbolt-freelist-type', 'string', 'map', 'Free list of the store.', 'the store has none'),
   idle(
     'backend-batch-interval',
@@ -87,7 +72,7 @@ const MEMBER: readonly Flag[] = [
     'it commits every 0.1 s',
   ),
   used('max-txn-ops', 'unsigned', '128', 'Most operations in a transaction.'),
-  writtenAs('bytes', used('max-request-bytes', 'unsigned', '1572864', 'Largest request of a client, up to 66060288.')),
+  used('max-request-bytes', 'unsigned', '1572864', 'Largest request of a client, up to 66060288.', 'bytes'),
   used('max-concurrent-streams', 'unsigned32', '4294967295', 'Most calls at once on a connection.'),
   used('grpc-keepalive-min-time', 'duration', '5s', "Shortest time between a client's pings; others are disconnected."),
   used('grpc-keepalive-interval', 'duration', '2h', 'How often a silent connection is pinged; 0: never.'),
@@ -125,24 +110,21 @@ const MEMBER: readonly Flag[] = [
     'How long sending to a member may take.',
     'silent connections are pinged after 10 s',
   ),
-  writtenAs(
-    'pairs',
-    idle(
+  {
+    ...idle(
       'feature-gates',
       'string',
       '',
       'Optional features to turn on and off: Name=true,Other=false.',
       'there are no optional features',
     ),
-  ),
+    form: 'pairs',
+  },
 ];
 
 const CLUSTERING: readonly Flag[] = [
   used('initial-advertise-peer-urls', 'urls', 'http://localhost:2380', 'Where other members reach this one.'),
-  writtenAs(
-    'pairs',
-    used('initial-cluster', 'string', '', 'The first members: name=url,name=url; by default this one alone.'),
-  ),
+  used('initial-cluster', 'string', '', 'The first members: name=url,name=url; by default this one alone.', 'pairs'),
   oneOf(used('initial-cluster-state', 'string', 'new', "'new', or 'existing' to join a cluster."), 'new', 'existing'),
   used('initial-cluster-token', 'string', 'etcd-cluster', 'Distinguishes clusters that have the same addresses.'),
   used('advertise-client-urls', 'urls', 'http://localhost:2379', 'Where clients reach this member.'),
@@ -234,7 +216,7 @@ const SECURITY: readonly Flag[] = [
 const AUTH: readonly Flag[] = [
   used('auth-token', 'string', 'simple', "Kind of token, 'simple' or 'jwt', and its options."),
   used('bcrypt-cost', 'unsigned', '10', 'Cost of hashing passwords, from 4 to 31.'),
-  writtenAs('seconds', used('auth-token-ttl', 'unsigned', '300', 'Seconds for which an unused simple token is valid.')),
+  used('auth-token-ttl', 'unsigned', '300', 'Seconds for which an unused simple token is valid.', 'seconds'),
 ];
 
 const MONITORING: readonly Flag[] = [
@@ -258,23 +240,18 @@ const LOGGING: readonly Flag[] = [
   used('log-level', 'string', 'info', 'debug, info, warn, error, panic or fatal.'),
   used('log-format', 'string', 'json', 'json or console.'),
   used('enable-log-rotation', 'boolean', 'false', 'Begin a new log file when one is full.'),
-  writtenAs(
+  used(
+    'log-rotation-config-json',
+    'string',
+    '{}',
+    'maxsize (MB, 100), maxage (days), maxbackups, compress, localtime.',
     'json',
-    used(
-      'log-rotation-config-json',
-      'string',
-      '{}',
-      'maxsize (MB, 100), maxage (days), maxbackups, compress, localtime.',
-    ),
   ),
   used('warning-unary-request-duration', 'duration', '300ms', 'Log requests that take longer.'),
   used('audit-log', 'string', '', 'File that gets a JSON line for each change and each denied request.'),
   used('audit-log-reads', 'boolean', 'false', 'Write reads and watches to the audit log, too.'),
   used('audit-log-exclude-prefixes', 'list', '', 'Leave out requests whose keys all have one of these prefixes.'),
-  writtenAs(
-    'json',
-    used('audit-log-rotation-config-json', 'string', '{"maxbackups":10}', 'As --log-rotation-config-json.'),
-  ),
+  used('audit-log-rotation-config-json', 'string', '{"maxbackups":10}', 'As --log-rotation-config-json.', 'json'),
 ];
 
 const TRACING: readonly Flag[] = [

@@ -1,10 +1,14 @@
 /** The type of a flag, functions for writing tables of flags, and the notes and errors from reading them. */
 
 import type { LogFields } from '../../base/index.ts';
+
 /** How a value is read. 'urls' and 'list' are separated by commas. */
 export type FlagType = 'string' | 'boolean' | 'integer' | 'unsigned' | 'unsigned32' | 'duration' | 'urls' | 'list';
 
-/** How people may write a value beside its type: in a unit of its own, or as a list or a mapping in a file. */
+/**
+ * Other ways to write a value: '5s' for 5000 milliseconds, '8GiB' for bytes, a mapping for 'name=url,name=url' or for
+ * JSON.
+ */
 export type FlagForm = 'milliseconds' | 'seconds' | 'bytes' | 'pairs' | 'json';
 
 export interface Flag {
@@ -31,13 +35,9 @@ export interface Section {
   readonly flags: readonly Flag[];
 }
 
-export const used = (name: string, type: FlagType, initial: string, help: string): Flag => ({
-  name,
-  type,
-  initial,
-  help,
-  use: 'used',
-});
+export function used(name: string, type: FlagType, initial: string, help: string, form?: FlagForm): Flag {
+  return { name, type, initial, help, use: 'used', ...(form !== undefined && { form }) };
+}
 
 export const idle = (name: string, type: FlagType, initial: string, help: string, reason: string): Flag => ({
   ...used(name, type, initial, help),
@@ -49,9 +49,6 @@ export const rejected = (name: string, type: FlagType, initial: string, help: st
   ...idle(name, type, initial, help, reason),
   use: 'rejected',
 });
-
-/** '5s' for 5000 milliseconds, '8GiB' for bytes, a mapping for 'name=url,name=url' or for JSON. */
-export const writtenAs = (form: FlagForm, flag: Flag): Flag => ({ ...flag, form });
 
 export const oneOf = (flag: Flag, ...choices: string[]): Flag => ({ ...flag, choices });
 

@@ -1,7 +1,7 @@
 /**
  * gofail's HTTP endpoint. It shows and arms the failpoints of a running process.
  *
- *     GET    /              name=terms, a line for each; nothing behind the = of one that is off
+ *     GET    /              name=terms, a line for each; the terms are empty if it is off
  *     GET    /name          its terms
  *     GET    /name/count    how often it was executed since it was armed
  *     PUT    /name          arms it with the terms in the body; 400 if they are invalid

@@ -3,7 +3,7 @@
  * successor @prometheus-io/client needs Node 22.)
  *
  * There are two kinds of metric. A number that another part keeps is read at each scrape and costs nothing in between.
- * A distribution is observed as it happens, without the library (metric-registry.ts).
+ * A distribution is observed as it happens, without the library (Histogram).
  *
  * The library is loaded at the first scrape, and only the files of it that are used. All 88 would block the event loop
  * for 50 ms.

@@ -1,6 +1,6 @@
 /**
  * Finds the user behind a call: from the token in its metadata (`token` or `authorization`), or from the name in the
- * client's certificate.
+ * client's certificate. `guard` then checks that the user may call the method.
  *
  *     token kmXS....1742      simple: valid once entry 1742 is applied; if this member is behind, it catches up first
  *     token eyJhbGci...       JWT: signed, for a user and a revision of the auth store
@@ -11,9 +11,10 @@
  */
 
 import { type Caller, NOBODY } from '../../auth/index.ts';
-import { type Clock, RequestError } from '../../base/index.ts';
+import { type Clock, present, RequestError } from '../../base/index.ts';
 import type { Member } from '../../node/index.ts';
-import type { CallContext } from '../../wire/index.ts';
+import { type CallContext, type CallHandler, type Interceptor, whenReady } from '../../wire/index.ts';
+import { METHOD_TABLE } from '../method-table.ts';
 import type { JwtClaims, JwtTokens } from './jwt-tokens.ts';
 
 export interface CallersOptions {
@@ -120,4 +121,22 @@ export function tokenOf({ metadata }: CallContext): string | undefined {
 function isAhead(token: string, member: CallersOptions['member']): boolean {
   const index = /^[A-Za-z]{16}\.(\d{1,15})$/.exec(token)?.[1];
   return index !== undefined && Number(index) > member.status().appliedIndex;
+}
+
+/**
+ * The interceptor that authenticates a call and applies its rule in METHOD_TABLE. With auth off it only reads a flag.
+ */
+export function guard(member: Pick<Member, 'auth'>, callers: Callers): Interceptor {
+  return (next, { name, kind }) => {
+    const rule = present(METHOD_TABLE.get(name)?.rule, `the rule for ${name}`);
+    if (rule === 'open') return next;
+    const authorize: CallHandler = (call) => {
+      const { auth } = member;
+      if (!auth.enabled) return next(call);
+      if (rule === 'admin') auth.checkAdmin(callers.of(call.context));
+      else if (rule === 'user' && callers.of(call.context).username === '') throw new RequestError('userEmpty');
+      return next(call);
+    };
+    return (call) => whenReady(callers.identify(call.context, kind !== 'unary'), call, authorize);
+  };
 }

@@ -9,7 +9,7 @@ import type { Duplex } from 'node:stream';
 import * as grpc from '@grpc/grpc-js';
 import { type Bytes, Status, TIMER_MS_MAX } from '../../base/index.ts';
 import { collected, type EncodedMessage, isStreamed, lengthOf } from '../../codec/index.ts';
-import { callStatusOf, INTERNAL, STOPPED } from '../call-status.ts';
+import { reportedStatusOf, STOPPED } from '../call-status.ts';
 import { Connections } from '../connections.ts';
 import type { CallStatus, DuplexHandler, Method, ServerStreamHandler, UnaryHandler } from '../port.ts';
 import type { GrpcServer, GrpcServerOptions, MethodObserver } from '../server.ts';
@@ -90,7 +90,7 @@ export class GrpcJsServer implements GrpcServer {
         return call.end(Status.ok, () => respond(null, response));
       };
       const fail = (error: unknown): void => {
-        const status = this.#statusOf(name, error);
+        const status = reportedStatusOf(error, name, this.#options.onError);
         call.end(status.code, () => respond(statusObject(status)));
       };
       try {
@@ -111,7 +111,7 @@ export class GrpcJsServer implements GrpcServer {
     return (surface) => {
       const call = new GrpcJsCall(name, surface, observer, this.#options.onError, this.#calls);
       observer.received(surface.request.length);
-      const fail = (error: unknown): void => stream.end(this.#statusOf(name, error));
+      const fail = (error: unknown): void => stream.end(reportedStatusOf(error, name, this.#options.onError));
       const stream: GrpcJsSendStream = new GrpcJsSendStream(surface, call, observer, fail);
       try {
         const done = handler(surface.request, stream, call);
@@ -129,7 +129,7 @@ export class GrpcJsServer implements GrpcServer {
   ): grpc.handleBidiStreamingCall<Bytes, EncodedMessage> {
     return (surface) => {
       const call = new GrpcJsCall(name, surface, observer, this.#options.onError, this.#calls);
-      const fail = (error: unknown): void => stream.reject(this.#statusOf(name, error));
+      const fail = (error: unknown): void => stream.reject(reportedStatusOf(error, name, this.#options.onError));
       const stream: GrpcJsDuplexStream = new GrpcJsDuplexStream(surface, call, observer, fail);
       try {
         const done = handler(stream, call);
@@ -138,13 +138,6 @@ export class GrpcJsServer implements GrpcServer {
         fail(error);
       }
     };
-  }
-
-  #statusOf(name: string, error: unknown): CallStatus {
-    const status = callStatusOf(error);
-    if (status !== undefined) return status;
-    this.#options.onError(name, error);
-    return INTERNAL;
   }
 }
 

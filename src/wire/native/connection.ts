@@ -16,7 +16,7 @@ import { type Bytes, type Clock, Status, type Timer } from '../../base/index.ts'
 import type { Scheduler } from '../../scheduler/index.ts';
 import type { HeldBytes, Holder } from '../held-bytes.ts';
 import type { CallStatus, Method } from '../port.ts';
-import type { ServeHttp } from '../server.ts';
+import type { GrpcLimits, ServeHttp } from '../server.ts';
 import {
   ConnectionError,
   dependsOn,
@@ -50,16 +50,11 @@ export interface Peer {
 }
 
 /** What a connection gets from its server. */
-export interface ConnectionContext {
+export interface ConnectionContext extends GrpcLimits {
   readonly clock: Clock;
   /** Shared by all connections: one for frames and their handlers, one for socket writes. */
   readonly reads: Scheduler;
   readonly writes: Scheduler;
-  readonly requestBytesMax: number;
-  readonly streamsMax: number;
-  readonly keepaliveIntervalMs: number;
-  readonly keepaliveTimeoutMs: number;
-  readonly clientPingMinMs: number;
   readonly routes: ReadonlyMap<string, MethodRoute>;
   readonly http: ServeHttp | undefined;
   readonly held: HeldBytes;

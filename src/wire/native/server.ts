@@ -14,7 +14,7 @@ import type { Bytes } from '../../base/index.ts';
 import type { EncodedMessage } from '../../codec/index.ts';
 import { Scheduler, Slices } from '../../scheduler/index.ts';
 import { commonNameOf } from '../../tls/index.ts';
-import { callStatusOf, INTERNAL } from '../call-status.ts';
+import { reportedStatusOf } from '../call-status.ts';
 import { Connections } from '../connections.ts';
 import { HeldBytes } from '../held-bytes.ts';
 import type { CallStatus, DuplexHandler, Method } from '../port.ts';
@@ -33,14 +33,9 @@ export class NativeServer implements GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.#onError = options.onError;
     this.#context = {
-      clock: options.clock,
+      ...options,
       reads: new Scheduler(options.clock),
       writes: new Scheduler(options.clock),
-      requestBytesMax: options.requestBytesMax,
-      streamsMax: options.streamsMax,
-      keepaliveIntervalMs: options.keepaliveIntervalMs,
-      keepaliveTimeoutMs: options.keepaliveTimeoutMs,
-      clientPingMinMs: options.clientPingMinMs,
       routes: routesOf(options),
       http: options.http,
       held: options.held ?? new HeldBytes(),
@@ -119,10 +114,7 @@ export class NativeServer implements GrpcServer {
   }
 
   #statusOf(stream: CallStream, error: unknown): CallStatus {
-    const status = callStatusOf(error);
-    if (status !== undefined) return status;
-    this.#onError(stream.method, error);
-    return INTERNAL;
+    return reportedStatusOf(error, stream.method, this.#onError);
   }
 }
 

@@ -5,7 +5,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { present, RequestError } from '../../../src/base/index.ts';
 import { etcdserverpb as pb, v3electionpb, v3lockpb } from '../../../src/gen/etcd.js';
-import { guard } from '../../../src/rpc/auth/guard.ts';
+import { guard } from '../../../src/rpc/auth/callers.ts';
 import { PASSWORDS_WAITING_MAX } from '../../../src/rpc/auth/passwords.ts';
 import {
   Callers,

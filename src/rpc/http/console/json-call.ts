@@ -7,10 +7,9 @@ import { type Clock, RequestError } from '../../../base/index.ts';
 import { nextTick } from '../../../scheduler/index.ts';
 import {
   type CallContext,
-  callStatusOf,
   type ExchangeHandler,
   type HttpExchange,
-  INTERNAL,
+  reportedStatusOf,
   uncancelled,
 } from '../../../wire/index.ts';
 import type { Callers } from '../../auth/callers.ts';
@@ -52,9 +51,8 @@ export function jsonCall({ callers, clock, onError }: JsonCallOptions, handler: 
     serve(exchange).then(
       (text) => respond(exchange, 200, JSON_TYPE, text),
       (error: unknown) => {
-        const status = callStatusOf(error);
-        if (status === undefined) onError(exchange.path, error);
-        respond(exchange, httpStatusOf(status ?? INTERNAL), JSON_TYPE, errorBody(status ?? INTERNAL));
+        const status = reportedStatusOf(error, exchange.path, onError);
+        respond(exchange, httpStatusOf(status), JSON_TYPE, errorBody(status));
       },
     );
   };

@@ -13,14 +13,13 @@ import {
   CallError,
   type CallObserver,
   type CallStatus,
-  callStatusOf,
   type ExchangeHandler,
   type HttpExchange,
   type HttpResponse,
-  INTERNAL,
   type Method,
   type MethodObserver,
   type Methods,
+  reportedStatusOf,
   STOPPED,
   timeoutMsOf,
 } from '../../../wire/index.ts';
@@ -186,10 +185,7 @@ class GatewayRoute {
       return { code, message: error.message };
     }
     if (error instanceof TooLargeError) return { code: Status.resourceExhausted, message: error.message };
-    const status = callStatusOf(error);
-    if (status !== undefined) return status;
-    this.#options.onError(this.#name, error);
-    return INTERNAL;
+    return reportedStatusOf(error, this.#name, this.#options.onError);
   }
 }
 
