@@ -125,7 +125,7 @@ export interface Lease {
   readonly keyCount: number;
 }
 
-export interface Leases {
+export interface LeaseListing {
   readonly total: number;
   readonly leases: readonly Lease[];
 }

@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { call } from '../api/call.ts';
 import { usePoll } from '../api/poll.ts';
-import type { Lease, Leases } from '../api/types.ts';
+import type { Lease, LeaseListing } from '../api/types.ts';
 import { Empty, Failure, Loading } from '../parts/notice.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { route } from '../route.ts';
@@ -17,7 +17,7 @@ const PAGE = 50;
 export function LeasesView() {
   const chosen = route.value.query.get('lease') ?? null;
   const offset = useSignal(0);
-  const polled = usePoll(2000, (signal) => call<Leases>('leases', { offset: offset.value, id: chosen }, signal), [
+  const polled = usePoll(2000, (signal) => call<LeaseListing>('leases', { offset: offset.value, id: chosen }, signal), [
     offset.value,
     chosen,
   ]);

@@ -14,10 +14,10 @@ import { REAL_CLOCK } from '../../clock/index.ts';
 import { Slices } from '../../scheduler/index.ts';
 
 /** Label values, in the order of the metric's label names, and the value. */
-export type Sample = readonly [labels: readonly string[], value: number];
+export type MetricSample = readonly [labels: readonly string[], value: number];
 
 /** Reads a metric's numbers, now or soon. */
-type ReadSamples = () => Iterable<Sample> | Promise<Iterable<Sample>>;
+type ReadSamples = () => Iterable<MetricSample> | Promise<Iterable<MetricSample>>;
 
 export interface Family {
   readonly name: string;

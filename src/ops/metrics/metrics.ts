@@ -25,7 +25,7 @@ import {
   NEVER,
   type Reading,
 } from './metric-names.ts';
-import { MetricRegistry, type Observe, type Sample } from './metric-registry.ts';
+import { MetricRegistry, type MetricSample, type Observe } from './metric-registry.ts';
 import { type PeerObserver, registerPeerMetrics } from './peer-metrics.ts';
 import { registerProcessMetrics } from './process-metrics.ts';
 
@@ -207,7 +207,7 @@ function registerTables(
   const { client, result, total, streams, promotions } = TABLES;
   registry.readings('counter', client, ['type', 'client_api_version'], () =>
     Object.entries(clientRequests).flatMap(([kind, versions]) =>
-      Array.from(versions, ([version, count]): Sample => [[kind, version], count]),
+      Array.from(versions, ([version, count]): MetricSample => [[kind, version], count]),
     ),
   );
   registry.readings('gauge', result, ['type', 'name'], () => checkResults.samples());
@@ -245,24 +245,24 @@ function registerReadings(registry: MetricRegistry, options: MetricsOptions, cou
   registry.readings('gauge', runtime, ['server_go_version'], () => [[[identity.runtimeVersion], 1]]);
   registry.readings('gauge', cluster, ['cluster_version'], () => [[[identity.clusterVersion], 1]]);
   registry.readings('gauge', TABLES.features, ['name', 'stage'], () =>
-    FEATURES.map(([name, stage, isEnabled]): Sample => [[name, stage], Number(isEnabled)]),
+    FEATURES.map(([name, stage, isEnabled]): MetricSample => [[name, stage], Number(isEnabled)]),
   );
   registry.readings('gauge', TABLES.alarms, ['server_id', 'alarm_type'], () =>
-    alarms().map(({ memberId, type }): Sample => [[memberId.toString(16), type.toUpperCase()], 1]),
+    alarms().map(({ memberId, type }): MetricSample => [[memberId.toString(16), type.toUpperCase()], 1]),
   );
   for (const [family, bad] of [[TABLES.diskFull, 'full'] as const, [TABLES.diskFailed, 'failed'] as const]) {
     registry.readings('gauge', family, ['part', 'path'], () =>
-      disks().map(({ part, path, state }): Sample => [[part, path], Number(state === bad)]),
+      disks().map(({ part, path, state }): MetricSample => [[part, path], Number(state === bad)]),
     );
   }
   registry.readings('counter', TABLES.repairs, ['action'], () =>
-    Object.entries(options.repairs?.()?.counts ?? {}).map(([action, count]): Sample => [[action], count]),
+    Object.entries(options.repairs?.()?.counts ?? {}).map(([action, count]): MetricSample => [[action], count]),
   );
   registry.readings('gauge', TABLES.repairBlocked, ['repair'], () =>
-    (options.repairs?.()?.blocked ?? []).map(({ repair }): Sample => [[repair], 1]),
+    (options.repairs?.()?.blocked ?? []).map(({ repair }): MetricSample => [[repair], 1]),
   );
   registry.readings('gauge', TABLES.fileEnds, ['flag', 'path'], () =>
-    (options.fileEnds?.() ?? []).map(({ flag, path, at }): Sample => [[flag, path], at / 1000]),
+    (options.fileEnds?.() ?? []).map(({ flag, path, at }): MetricSample => [[flag, path], at / 1000]),
   );
   return () => {
     readings = { ...counts, ...options.live() };
@@ -303,8 +303,8 @@ class SampleTable {
     this.#row(labels).value = value;
   }
 
-  samples(): Sample[] {
-    return Array.from(this.#rows.values(), ({ labels, value }): Sample => [labels, value]);
+  samples(): MetricSample[] {
+    return Array.from(this.#rows.values(), ({ labels, value }): MetricSample => [labels, value]);
   }
 
   #row(labels: readonly string[]): { value: number } {

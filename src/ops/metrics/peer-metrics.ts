@@ -3,7 +3,7 @@
  * has left the cluster keeps its last numbers.
  */
 
-import { exponential, type MetricRegistry, type Observe, type Sample } from './metric-registry.ts';
+import { exponential, type MetricRegistry, type MetricSample, type Observe } from './metric-registry.ts';
 
 /** The numbers of the peers, by their ids in hexadecimal. */
 class ByPeer {
@@ -14,8 +14,8 @@ class ByPeer {
   }
 
   /** `before`: labels that precede the peer's. */
-  samples(...before: string[]): Sample[] {
-    return Array.from(this.#numbers, ([peer, number]): Sample => [[...before, peer], number]);
+  samples(...before: string[]): MetricSample[] {
+    return Array.from(this.#numbers, ([peer, number]): MetricSample => [[...before, peer], number]);
   }
 }
 
@@ -65,7 +65,7 @@ class PeerFamilies {
     const numbers = new ByPeer();
     const labels = ['Local', 'Remote'];
     this.#registry.readings(type, { name: `etcd_network_${name}`, help }, labels, () => [
-      ...(own === undefined ? [] : [[[local(), local()], own] satisfies Sample]),
+      ...(own === undefined ? [] : [[[local(), local()], own] satisfies MetricSample]),
       ...numbers.samples(local()),
     ]);
     return numbers;
