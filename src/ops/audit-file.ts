@@ -5,11 +5,10 @@
 
 import { type FileHandle, open } from 'node:fs/promises';
 import { type Clock, type Logger, messageOf, type Timer } from '../base/index.ts';
+import { LineBuffer } from './line-buffer.ts';
 import { LogFile, type LogRotation } from './log-file.ts';
 
 const FLUSH_MS = 20;
-/** Lines wait in chunks of this size. Strings that wait would be copied by each garbage collection. */
-const CHUNK_BYTES: number = 32 * 1024;
 export const AUDIT_BYTES_QUEUED_MAX: number = 16 * 1024 * 1024;
 const REPORT_MS = 10_000;
 /** How long a shutdown waits for the disk. */
@@ -33,10 +32,9 @@ export class AuditFile {
   readonly #options: AuditFileOptions;
   /** Undefined after an error; the next write opens it again. */
   #file: OpenFile | undefined;
-  #text = '';
-  #chunks: Buffer[] = [];
-  /** Includes the write in flight. */
-  #queuedBytes = 0;
+  /** One buffer is filled while the other is written. */
+  #filling = new LineBuffer();
+  #writing = new LineBuffer();
   #timer: Timer | undefined;
   #flushing: Promise<void> | undefined;
   #isClosed = false;
@@ -60,16 +58,15 @@ export class AuditFile {
     }
   }
 
-  /** `line` is ASCII, with its line end. */
-  readonly write = (line: string): void => {
+  /** Calls `encode` at once, to add one line with its line end. */
+  readonly write = (encode: (buffer: LineBuffer) => void): void => {
     if (this.#isClosed) return;
-    if (this.#queuedBytes + line.length > AUDIT_BYTES_QUEUED_MAX) {
+    const { length } = this.#filling;
+    encode(this.#filling);
+    if (this.#queuedBytes > AUDIT_BYTES_QUEUED_MAX) {
+      this.#filling.length = length;
       this.#drop(1, 'the disk is too slow');
-      return;
     }
-    this.#queuedBytes += line.length;
-    this.#text += line;
-    if (this.#text.length >= CHUNK_BYTES) this.#closeChunk();
     this.#timer ??= this.#options.clock.after(FLUSH_MS, () => void this.flush());
   };
 
@@ -99,15 +96,13 @@ export class AuditFile {
     if (this.#queuedBytes > 0) logger.warn('the end of the audit log was not written', { bytes: this.#queuedBytes });
   }
 
-  #closeChunk(): void {
-    if (this.#text !== '') this.#chunks.push(Buffer.from(this.#text, 'latin1'));
-    this.#text = '';
+  get #queuedBytes(): number {
+    return this.#filling.length + this.#writing.length;
   }
 
   async #writeQueued(): Promise<void> {
-    this.#closeChunk();
-    const bytes = Buffer.concat(this.#chunks);
-    this.#chunks = [];
+    [this.#writing, this.#filling] = [this.#filling, this.#writing];
+    const bytes = this.#writing.content;
     let written = 0;
     try {
       if (bytes.length === 0) return;
@@ -119,7 +114,7 @@ export class AuditFile {
       this.#drop(lines, messageOf(error));
       await this.#closeFile();
     } finally {
-      this.#queuedBytes -= bytes.length;
+      this.#writing.clear();
     }
   }
 

@@ -8,6 +8,7 @@ export type { ClientReport } from './activity/account.ts';
 export { Accounting, type ClientsReport } from './activity/accounting.ts';
 export { Audit } from './activity/audit.ts';
 export type { ExpensiveRequest } from './activity/expensive-requests.ts';
+export { tapping } from './activity/tap.ts';
 export { TokenUsers } from './activity/token-users.ts';
 export { Callers } from './auth/callers.ts';
 export { JwtTokens } from './auth/jwt-tokens.ts';

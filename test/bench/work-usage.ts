@@ -5,7 +5,7 @@
 
 import { RealClock } from '../../src/clock/index.ts';
 import { etcdserverpb } from '../../src/gen/etcd.js';
-import { Accounting } from '../../src/rpc/index.ts';
+import { Accounting, tapping } from '../../src/rpc/index.ts';
 import type { Call, CallHandler } from '../../src/wire/index.ts';
 import { PUT_KEY, type PutsMade, putOnce } from './put-run.ts';
 import { PUT_PATH } from './raw-call.ts';
@@ -83,7 +83,7 @@ async function accountingCost(rounds: number): Promise<number> {
   const response = new Uint8Array(30);
   const bare: CallHandler = () => Promise.resolve(response);
   const accounting = new Accounting({ clock: new RealClock(), userOf: () => '', txnOpsMax: 128 });
-  const metered = accounting.interceptor(bare, { name: PUT_PATH, kind: 'unary' });
+  const metered = tapping(accounting.tap)(bare, { name: PUT_PATH, kind: 'unary' });
   const time = async (handler: CallHandler): Promise<number> => {
     const before = process.cpuUsage();
     for (let round = 0; round < rounds; round++) await Promise.all(calls.map((call) => Promise.resolve(handler(call))));

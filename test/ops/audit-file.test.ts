@@ -20,9 +20,9 @@ test('writes by itself, for its owner only, and the rest when it is closed', () 
   withTemporaryDirectory(async (directory) => {
     const path = join(directory, 'audit.log');
     const file = await open(path);
-    file.write('one\n');
+    file.write((buffer) => buffer.text('one\n'));
     await expect.poll(() => readFileSync(path, 'utf8'), { timeout: 20_000 }).toBe('one\n');
-    file.write('two\n');
+    file.write((buffer) => buffer.text('two\n'));
     await file.close();
     expect(readFileSync(path, 'utf8')).toBe('one\ntwo\n');
     expect(statSync(path).mode & 0o777).toBe(0o600);
@@ -33,7 +33,7 @@ test('ends a line that was cut', () =>
     const path = join(directory, 'audit.log');
     writeFileSync(path, '{"time":');
     const file = await open(path);
-    file.write('next\n');
+    file.write((buffer) => buffer.text('next\n'));
     await file.close();
     expect(readFileSync(path, 'utf8')).toBe('{"time":\nnext\n');
   }));
@@ -42,7 +42,7 @@ test('rotates between lines, and keeps as many files as configured', () =>
   withTemporaryDirectory(async (directory) => {
     const file = await open(join(directory, 'audit.log'), undefined, { ...ROTATION, bytesMax: 5, filesMax: 2 });
     for (let line = 0; line < 10; line++) {
-      file.write(`${line}\n`);
+      file.write((buffer) => buffer.text(`${line}\n`));
       await file.flush();
     }
     await file.close();
@@ -56,20 +56,20 @@ test('drops and counts what comes faster than the disk takes it, and continues',
     const path = join(directory, 'audit.log');
     const file = await open(path, logger);
     const line = `${'x'.repeat(AUDIT_BYTES_QUEUED_MAX / 16 - 1)}\n`;
-    for (let i = 0; i < 19; i++) file.write(line);
+    for (let i = 0; i < 19; i++) file.write((buffer) => buffer.text(line));
     await file.flush();
-    file.write('later\n');
+    file.write((buffer) => buffer.text('later\n'));
     await file.close();
     expect(file.dropped).toBe(3);
-    expect(statSync(path).size).toBe(AUDIT_BYTES_QUEUED_MAX + 6);
+    expect(readFileSync(path, 'latin1') === `${line.repeat(16)}later\n`).toBe(true);
     expect(logger.entries.map(({ fields }) => fields['total'])).toEqual([1, 3]);
   }));
 
 test('drops and counts what a full disk rejects', async () => {
   const logger = new MemoryLogger();
   const file = await open('/dev/full', logger);
-  file.write('one\n');
-  file.write('two\n');
+  file.write((buffer) => buffer.text('one\n'));
+  file.write((buffer) => buffer.text('two\n'));
   await file.close();
   expect(file.dropped).toBe(2);
   expect(logger.entries).toMatchObject([{ fields: { lines: 2, error: expect.stringContaining('ENOSPC') } }]);

@@ -17,12 +17,12 @@ import {
   Status,
 } from '../../base/index.ts';
 import { type EncodedMessage, lengthOf } from '../../codec/index.ts';
-import type { Call, CallContext, CallStatus, Interceptor } from '../../wire/index.ts';
+import type { Call, CallContext, CallStatus } from '../../wire/index.ts';
 import { Account, type ClientName, type ClientReport, idOf, METHOD_NAMES } from './account.ts';
 import { costOf, type ExpensiveRequest, ExpensiveRequests } from './expensive-requests.ts';
 import { hashOfField, numberField } from './peek.ts';
 import { type SubjectReader, shortNameOf, subjectReader } from './subject.ts';
-import { type StreamTap, tapStreams, tapUnary } from './tap.ts';
+import type { MethodTap, StreamTap } from './tap.ts';
 
 export const ACCOUNTS_MAX = 1024;
 /** The account that is given up is the quietest of so many. */
@@ -90,17 +90,15 @@ export class Accounting {
     this.#options = options;
   }
 
-  /** To be put outside of the guards, so that it sees their rejections. */
-  readonly interceptor: Interceptor = (next, { name: fullName, kind }) => {
+  readonly tap = (fullName: string): MethodTap<number> => {
     const { clock, txnOpsMax } = this.#options;
     const name = shortNameOf(fullName);
     const subjectOf = subjectReader(name, txnOpsMax);
     const method = { name, index: METHOD_NAMES.indexOf(name), isTimed: !WAITING.has(name), subjectOf };
-    if (kind !== 'unary') return tapStreams(next, (call) => this.#streamTap(method, call));
-    return tapUnary(
-      next,
-      () => clock.now(),
-      ({ context, request = EMPTY_BYTES }, begunAt, status, response) => {
+    return {
+      tapStream: (call) => this.#streamTap(method, call),
+      begin: () => clock.now(),
+      finished: ({ context, request = EMPTY_BYTES }, begunAt, status, response) => {
         const now = clock.now();
         const account = this.#accountOf(context, now);
         const bytesOut = response === undefined ? 0 : lengthOf(response);
@@ -111,7 +109,7 @@ export class Accounting {
         if (name === 'LeaseRevoke' && status.code === Status.ok) this.#leases.delete(hashOfField(request, REVOKED_ID));
         if (method.isTimed) this.#finished(account, method, request, bytesOut, now - begunAt, now);
       },
-    );
+    };
   };
 
   report(): ClientsReport {

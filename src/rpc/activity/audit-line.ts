@@ -1,10 +1,14 @@
 /**
  * A line of the audit log: one JSON object, in printable ASCII. So no key or name can begin a line, or send a control
- * sequence to a terminal. It is built as text, because JSON.stringify would cost more than all the rest.
+ * sequence to a terminal.
+ *
+ *     {"time":"…"  ,"user":"…","address":"…","agent":"…"  ,"method":"Put","keys":[…],"result":"ok","revision":7}
+ *     once per ms  once per connection                    for each line
  */
 
 import { isUtf8 } from 'node:buffer';
-import { ERRORS, KEY_INFINITY, type Key, Status } from '../../base/index.ts';
+import { type Bytes, bytesOf, ERRORS, KEY_INFINITY, type Key, Status } from '../../base/index.ts';
+import type { LineBuffer } from '../../ops/index.ts';
 import type { CallStatus } from '../../wire/index.ts';
 import type { KeyAccess, Subject } from './subject.ts';
 
@@ -13,6 +17,7 @@ const TEXT_BYTES_MAX = 4096;
 
 /** Needs no escapes. */
 const PLAIN = /^[ !#-[\]-~]*$/;
+const isPlain = (text: string): boolean => text.length <= TEXT_BYTES_MAX && PLAIN.test(text);
 
 const DENIALS: readonly string[] = [
   ERRORS.permissionDenied.text,
@@ -36,16 +41,58 @@ export function isDenial({ code, message }: CallStatus): boolean {
   return code !== Status.ok && DENIALS.some((text) => message.endsWith(text));
 }
 
-/** The fields of a line, each with a comma before it. */
-export function callerFields(user: string, address: string, agent: string): string {
-  return `,"user":${quoted(user)},"address":${quoted(address)},"agent":${quoted(agent)}`;
+export const encodeTime = (wallMs: number): Bytes => bytesOf(`{"time":"${new Date(wallMs).toISOString()}"`);
+
+export function encodeCaller(user: string, address: string, agent: string): Bytes {
+  return bytesOf(`,"user":${quoted(user)},"address":${quoted(address)},"agent":${quoted(agent)}`);
 }
 
-export function subjectFields({ keys, details }: Subject): string {
+export interface AuditLine {
+  /** From encodeTime and encodeCaller. */
+  readonly time: Bytes;
+  readonly caller: Bytes;
+  readonly method: string;
+  readonly subject: Subject;
+  readonly status: CallStatus;
+  /** 0: none. */
+  readonly revision: number;
+}
+
+export function encodeLine(out: LineBuffer, { time, caller, method, subject, status, revision }: AuditLine): void {
+  const { keys, details } = subject;
+  out.bytes(time);
+  out.bytes(caller);
+  out.text(',"method":"');
+  out.text(method);
+  for (let at = 0; at < keys.length; at++) {
+    out.text(at === 0 ? '","keys":[{"op":"' : '},{"op":"');
+    encodeAccess(out, keys[at] as KeyAccess);
+  }
+  out.text(keys.length === 0 ? '"' : '}]');
+  if (details !== undefined) out.text(detailFields(details));
+  if (status.code !== Status.ok) out.text(errorFields(status));
+  else if (revision === 0) out.text(',"result":"ok"');
+  else {
+    out.text(',"result":"ok","revision":');
+    out.integer(revision);
+  }
+  out.text('}\n');
+}
+
+function encodeAccess(out: LineBuffer, { op, range: { key, end }, lease = 0n, isConditional }: KeyAccess): void {
+  out.text(op);
+  if (isPlain(key)) {
+    out.text('","key":"');
+    out.text(key);
+    out.text('"');
+  } else out.text(`"${bytesField('key', key)}`);
+  if (end !== undefined) out.text(bytesField('rangeEnd', end === KEY_INFINITY ? '\0' : end));
+  if (lease !== 0n) out.text(`,"lease":"${BigInt.asUintN(64, lease).toString(16)}"`);
+  if (isConditional === true) out.text(',"conditional":true');
+}
+
+function detailFields(details: NonNullable<Subject['details']>): string {
   let text = '';
-  for (const access of keys) text += `${text === '' ? ',"keys":[' : ','}${accessText(access)}`;
-  if (text !== '') text += ']';
-  if (details === undefined) return text;
   for (const [name, value] of Object.entries(details)) {
     if (typeof value === 'string') text += bytesField(name, value);
     else text += `,"${name}":${Array.isArray(value) ? `[${value.map(quoted).join(',')}]` : value}`;
@@ -53,22 +100,14 @@ export function subjectFields({ keys, details }: Subject): string {
   return text;
 }
 
-export function resultFields(status: CallStatus, revision: number): string {
-  if (status.code === Status.ok) return revision > 0 ? `,"result":"ok","revision":${revision}` : ',"result":"ok"';
+function errorFields(status: CallStatus): string {
   const result = isDenial(status) ? 'denied' : INDEFINITE.has(status.code) ? 'unknown' : 'failed';
   return `,"result":"${result}","error":${quoted(status.message)}`;
 }
 
-function accessText({ op, range: { key, end }, lease = 0n, isConditional }: KeyAccess): string {
-  let text = `{"op":"${op}"${bytesField('key', key)}`;
-  if (end !== undefined) text += bytesField('rangeEnd', end === KEY_INFINITY ? '\0' : end);
-  if (lease !== 0n) text += `,"lease":"${BigInt.asUintN(64, lease).toString(16)}"`;
-  return isConditional === true ? `${text},"conditional":true}` : `${text}}`;
-}
-
 /** As text if the bytes are UTF-8, else as `<name>Base64`. If they are cut, `<name>Bytes` has their length. */
 function bytesField(name: string, whole: Key): string {
-  if (whole.length <= TEXT_BYTES_MAX && PLAIN.test(whole)) return `,"${name}":"${whole}"`;
+  if (isPlain(whole)) return `,"${name}":"${whole}"`;
   const bytes = Buffer.from(whole.slice(0, TEXT_BYTES_MAX), 'latin1');
   const field = isUtf8(bytes)
     ? `,"${name}":${quoted(bytes.toString())}`

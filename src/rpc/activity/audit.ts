@@ -1,6 +1,7 @@
 /** The audit log: decides which calls get a line, and writes it when their outcome is known. */
 
 import {
+  type Bytes,
   type Clock,
   EMPTY_BYTES,
   Fifo,
@@ -15,17 +16,18 @@ import {
 import { decodeWatchRequest, type EncodedMessage, ProtocolError, uint64Of } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import type { EndedLease } from '../../node/index.ts';
-import { type Call, type CallContext, type CallStatus, type Interceptor, OK } from '../../wire/index.ts';
+import type { LineBuffer } from '../../ops/index.ts';
+import { type Call, type CallContext, type CallStatus, OK } from '../../wire/index.ts';
 import type { JsonHandler } from '../http/console/json-call.ts';
-import { callerFields, isDenial, resultFields, subjectFields } from './audit-line.ts';
+import { encodeCaller, encodeLine, encodeTime, isDenial } from './audit-line.ts';
 import { decoded, numberField, revisionOf } from './peek.ts';
 import { mayChange, type Subject, shortNameOf, subjectReader } from './subject.ts';
-import { type StreamTap, statusOfError, tapStreams, tapUnary } from './tap.ts';
+import { type MethodTap, type StreamTap, statusOfError } from './tap.ts';
 
 export interface AuditOptions {
   readonly clock: Clock;
-  /** Gets each line, with its line end. Must not block or throw. */
-  readonly write: (line: string) => void;
+  /** Adds the line that `encode` writes. Must not block or throw. */
+  readonly write: (encode: (buffer: LineBuffer) => void) => void;
   /** The user or certificate name of a call; '' if it has none, or none that is known yet. */
   readonly userOf: (call: CallContext) => string;
   /** --audit-log-reads */
@@ -40,22 +42,22 @@ export interface AuditOptions {
 const SUCCEEDED = 2;
 const CREATED = 3;
 
-/** Connections whose fields are kept as text. */
+/** Connections whose fields are kept encoded. */
 const CALLERS_MAX = 4096;
 const CALLERS_BYTES_MAX = 1024 * 1024;
 
-interface CallerText {
+interface EncodedCaller {
   readonly user: string;
   readonly agent: string;
-  readonly text: string;
+  readonly bytes: Bytes;
 }
 
 export class Audit {
   readonly #options: AuditOptions;
   readonly #excluded: RangeSet | undefined;
-  readonly #callers = new Recent<string, CallerText>(CALLERS_MAX, CALLERS_BYTES_MAX);
-  #lastMs = Number.NaN;
-  #lastTime = '';
+  readonly #callers = new Recent<string, EncodedCaller>(CALLERS_MAX, CALLERS_BYTES_MAX);
+  #timeMs = Number.NaN;
+  #time = EMPTY_BYTES;
 
   constructor(options: AuditOptions) {
     this.#options = options;
@@ -63,10 +65,9 @@ export class Audit {
     this.#excluded = ranges.length === 0 ? undefined : new RangeSet(ranges);
   }
 
-  /** To be put outside of the guards, so that it sees their rejections. */
-  readonly interceptor: Interceptor = (next, method) => {
+  readonly tap = (method: string): MethodTap<string> => {
     const { includesReads, txnOpsMax, userOf } = this.#options;
-    const name = shortNameOf(method.name);
+    const name = shortNameOf(method);
     const subjectOf = subjectReader(name, txnOpsMax);
     const mayBeWanted = includesReads || mayChange(name);
     // The user is looked up at both ends: a call may end its own token, and a JWT is verified on the way.
@@ -83,15 +84,15 @@ export class Audit {
       const subject = withAssignedId(name, subjectOf(request ?? EMPTY_BYTES, succeeded), response);
       this.#record(context, user, name, subject, status, revision);
     };
-    if (method.kind === 'unary') return tapUnary(next, begin, finished);
-    return tapStreams(next, (call) => {
+    const tapStream = (call: Call): StreamTap => {
       const user = begin(call);
       const ended = (status: CallStatus): void => finished(call, user, status);
       if (name !== 'Watch') return { received: ignore, sent: ignore, ended };
       return watchTap(ended, (range, status, revision) => {
         this.#record(call.context, user, name, { isChange: false, keys: [{ op: 'watch', range }] }, status, revision);
       });
-    });
+    };
+    return { begin, finished, tapStream };
   };
 
   /** The console's own calls, which are all reads. */
@@ -123,14 +124,14 @@ export class Audit {
       details: { lease: BigInt.asUintN(64, id).toString(16), deleted },
     };
     if (deleted === firstKeys.length && this.#isExcluded(subject)) return;
-    this.#write(callerFields('', '', ''), hasExpired ? 'LeaseExpired' : 'LeaseRevoked', subject, OK, revision);
+    this.#write(encodeCaller('', '', ''), hasExpired ? 'LeaseExpired' : 'LeaseRevoked', subject, OK, revision);
   }
 
   #record(call: CallContext, user: string, name: string, subject: Subject, status: CallStatus, revision: number): void {
     const { includesReads, userOf } = this.#options;
     const isWanted = (subject.isChange || includesReads) && !this.#isExcluded(subject);
     if (isWanted || isDenial(status))
-      this.#write(this.#callerText(call, user || userOf(call)), name, subject, status, revision);
+      this.#write(this.#callerOf(call, user || userOf(call)), name, subject, status, revision);
   }
 
   #isExcluded({ keys }: Subject): boolean {
@@ -138,23 +139,23 @@ export class Audit {
     return excluded !== undefined && keys.length > 0 && keys.every(({ range }) => excluded.contains(range));
   }
 
-  #callerText({ metadata, peer }: CallContext, user: string): string {
+  #callerOf({ metadata, peer }: CallContext, user: string): Bytes {
     const agent = metadata.get('user-agent') ?? '';
     const known = this.#callers.get(peer);
-    if (known?.user === user && known.agent === agent) return known.text;
-    const text = callerFields(user, peer, agent);
-    this.#callers.set(peer, { user, agent, text }, text.length + user.length + agent.length);
-    return text;
+    if (known?.user === user && known.agent === agent) return known.bytes;
+    const bytes = encodeCaller(user, peer, agent);
+    this.#callers.set(peer, { user, agent, bytes }, bytes.length + user.length + agent.length);
+    return bytes;
   }
 
-  #write(caller: string, name: string, subject: Subject, status: CallStatus, revision: number): void {
+  #write(caller: Bytes, method: string, subject: Subject, status: CallStatus, revision: number): void {
     const { clock, write } = this.#options;
     const now = clock.wall();
-    if (now !== this.#lastMs) {
-      this.#lastMs = now;
-      this.#lastTime = `{"time":"${new Date(now).toISOString()}"`;
+    if (now !== this.#timeMs) {
+      this.#timeMs = now;
+      this.#time = encodeTime(now);
     }
-    write(`${this.#lastTime}${caller},"method":"${name}"${subjectFields(subject)}${resultFields(status, revision)}}\n`);
+    write((buffer) => encodeLine(buffer, { time: this.#time, caller, method, subject, status, revision }));
   }
 }
 

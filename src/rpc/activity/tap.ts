@@ -10,6 +10,7 @@ import {
   callStatusOf,
   type DuplexStream,
   INTERNAL,
+  type Interceptor,
   OK,
 } from '../../wire/index.ts';
 
@@ -21,42 +22,66 @@ export interface StreamTap {
   ended(status: CallStatus): void;
 }
 
+/** Observes the unary calls of a method. Its methods must not throw. */
+export interface UnaryTap<T> {
+  begin(call: Call): T;
+  /** Gets what `begin` returned. It runs before the response is sent, and does not delay it. */
+  finished(call: Call, begun: T, status: CallStatus, response?: EncodedMessage): void;
+}
+
+/** Observes the calls of a method of any kind. */
+export interface MethodTap<T> extends UnaryTap<T> {
+  /** Called for each streaming call. */
+  readonly tapStream: (call: Call) => StreamTap;
+}
+
+/** Runs once for each method, with its full name. */
+type TapFactory<T> = (method: string) => MethodTap<T>;
+
 const CANCELLED: CallStatus = { code: Status.canceled, message: 'context canceled' };
 
 export const statusOfError = (error: unknown): CallStatus => callStatusOf(error) ?? INTERNAL;
 
 /**
- * Handles unary calls. `finished` gets what `begin` returned. It runs before the response is sent, does not delay it,
- * and must not throw.
+ * To be put outside of the guards, so that the taps see their rejections. Two taps share one interceptor, because a
+ * second promise for each call would cost 2 % of the throughput.
  */
-export function tapUnary<T>(
-  next: CallHandler,
-  begin: (call: Call) => T,
-  finished: (call: Call, begun: T, status: CallStatus, response?: EncodedMessage) => void,
-): CallHandler {
+export function tapping<A, B>(first: TapFactory<A>, second?: TapFactory<B>): Interceptor {
+  return (next, { name, kind }) => {
+    const [outer, inner] = [first(name), second?.(name)];
+    if (kind === 'unary') return tapUnary(next, outer, inner);
+    return tapStreams(inner === undefined ? next : tapStreams(next, inner.tapStream), outer.tapStream);
+  };
+}
+
+export function tapUnary<A, B>(next: CallHandler, first: UnaryTap<A>, second?: UnaryTap<B>): CallHandler {
+  const finished = (call: Call, a: A, b: B, status: CallStatus, response?: EncodedMessage): void => {
+    first.finished(call, a, status, response);
+    second?.finished(call, b, status, response);
+  };
   return (call) => {
-    const begun = begin(call);
+    const a = first.begin(call);
+    const b = second?.begin(call) as B;
     let result: CallResult;
     try {
       result = next(call);
     } catch (error) {
-      finished(call, begun, statusOfError(error));
+      finished(call, a, b, statusOfError(error));
       throw error;
     }
     if (result instanceof Promise) {
       result.then(
-        (response) => finished(call, begun, OK, response),
-        (error: unknown) => finished(call, begun, statusOfError(error)),
+        (response) => finished(call, a, b, OK, response),
+        (error: unknown) => finished(call, a, b, statusOfError(error)),
       );
     } else {
-      finished(call, begun, OK, result);
+      finished(call, a, b, OK, result);
     }
     return result;
   };
 }
 
-/** Handles streaming calls, each with a tap of its own. */
-export function tapStreams(next: CallHandler, tapFor: (call: Call) => StreamTap): CallHandler {
+function tapStreams(next: CallHandler, tapFor: (call: Call) => StreamTap): CallHandler {
   return (call) => {
     if (call.kind === 'unary') return next(call);
     // The handler of a server stream uses only the sending side.

@@ -25,17 +25,16 @@ export class TokenUsers {
 
   readonly interceptor: Interceptor = (next, { name }) => {
     if (name !== '/etcdserverpb.Auth/Authenticate') return next;
-    return tapUnary(
-      next,
-      () => undefined,
-      ({ request }, _begun, _status, response) => {
+    return tapUnary(next, {
+      begin: () => undefined,
+      finished: ({ request }, _begun, _status, response) => {
         const token = response && decoded(pb.AuthenticateResponse, response)?.token;
         if (token === undefined) return;
         this.#users.set(token, nameIn(request ?? EMPTY_BYTES).slice(0, NAME_LENGTH_MAX));
         const [oldest = ''] = this.#users.keys();
         if (this.#users.size > TOKENS_MAX) this.#users.delete(oldest);
       },
-    );
+    });
   };
 }
 

@@ -3,7 +3,7 @@
 import type { Clock, Logger } from '../../base/index.ts';
 import type { ServerConfig } from '../../config/index.ts';
 import { AuditFile } from '../../ops/index.ts';
-import { Accounting, Audit } from '../../rpc/index.ts';
+import { Accounting, Audit, tapping } from '../../rpc/index.ts';
 import { type CallContext, type Interceptor, intercept, type Methods } from '../../wire/index.ts';
 import type { MemberMetricsOptions } from '../metrics/member-metrics.ts';
 
@@ -40,11 +40,11 @@ export function clientActivity({ config, clock, auditFile, userOf }: ClientActiv
   const shared = { clock, userOf, txnOpsMax: config.txnOperationsMax };
   const accounting = new Accounting(shared);
   const audit = config.audit && auditFile && new Audit({ ...shared, ...config.audit, write: auditFile.write });
-  const outer = audit === undefined ? [accounting.interceptor] : [accounting.interceptor, audit.interceptor];
+  const outer = tapping(accounting.tap, audit?.tap);
   return {
     accounting,
     audit,
     around: (methods, ...inner) =>
-      new Map(Array.from(methods, ([name, method]) => [name, intercept(name, method, ...outer, ...inner)])),
+      new Map(Array.from(methods, ([name, method]) => [name, intercept(name, method, outer, ...inner)])),
   };
 }

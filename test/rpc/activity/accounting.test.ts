@@ -4,6 +4,7 @@ import { encodeLeaseResponse, encodeLeaseRevoke, encodeMessage } from '../../../
 import { etcdserverpb as pb } from '../../../src/gen/etcd.js';
 import { ACCOUNTS_MAX, Accounting } from '../../../src/rpc/activity/accounting.ts';
 import { hashOfField, numberField, revisionOf } from '../../../src/rpc/activity/peek.ts';
+import { tapping } from '../../../src/rpc/activity/tap.ts';
 import type { CallContext, CallHandler } from '../../../src/wire/index.ts';
 
 const HEADER = { clusterId: 2n ** 63n, memberId: 7n, revision: 2 ** 40, term: 3 };
@@ -32,7 +33,7 @@ function setUp(): {
       onCancelled() {},
       onEnded() {},
     };
-    const handler = accounting.interceptor(handle, { name: `/etcdserverpb.KV/${method}`, kind: 'unary' });
+    const handler = tapping(accounting.tap)(handle, { name: `/etcdserverpb.KV/${method}`, kind: 'unary' });
     return handler({ kind: 'unary', context, request, stream: undefined });
   };
   return { time, accounting, call };
