@@ -53,7 +53,7 @@ describe('an archiver', () => {
   const rangesOf = async (): Promise<number[][]> =>
     (await statusOf(archive)).ranges.map(({ from, to }) => [from.revision, to.revision]);
 
-  test('rejects a second archiver, another cluster, and a target with other files', async () => {
+  test('rejects a second archiver, another cluster, a target with other files, and a file', async () => {
     const first = await start({ flags: ['--flush-interval=1s'] });
     await expect.poll(() => first.archiver.baseTime).toBeDefined();
     expect((await (await start()).ended)?.message).toMatch(/^another archiver, on host .*, writes to /);
@@ -61,6 +61,11 @@ describe('an archiver', () => {
     expect(await first.ended).toBeUndefined();
     const other = await archiving(`127.0.0.1:${port}`, directory);
     expect((await other.ended)?.message).toContain('is neither empty nor an archive');
+    const file = join(archive, 'archive.json');
+    for (const to of [file, join(file, 'below')]) {
+      const { message } = (await (await archiving(`127.0.0.1:${port}`, to)).ended) ?? {};
+      expect(message).toBe(`an archive is a directory, but ${to} is a file or lies below one`);
+    }
     await restartOn('other', ['--initial-cluster-token=other']);
     expect((await (await start()).ended)?.message).toMatch(/is the archive of cluster \w+, and --upstream is cluster /);
   });

@@ -21,7 +21,10 @@ export class DirectoryTarget implements Target {
     const disk = new NodeDisk();
     const path = join(this.location, name);
     const unfinished = `${path}.${randomBytes(4).toString('hex')}${UNFINISHED_SUFFIX}`;
-    await disk.makeDirectory(dirname(path));
+    await disk.makeDirectory(dirname(path)).catch((cause: unknown) => {
+      if (errorCode(cause) !== 'EEXIST' && errorCode(cause) !== 'ENOTDIR') throw cause;
+      throw new Error(`an archive is a directory, but ${dirname(path)} is a file or lies below one`, { cause });
+    });
     const file = await open(unfinished, 'wx', 0o600);
     try {
       try {
