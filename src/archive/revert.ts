@@ -9,6 +9,8 @@
 import { createHash } from 'node:crypto';
 import { type Bytes, bytesOf, compareBytes, type Key, keyOf } from '../base/index.ts';
 import { type Client, ClientError, del, get, type KeyValue, put } from '../client/index.ts';
+import { encodeMessage, uint64Of } from '../codec/index.ts';
+import { etcdserverpb as pb } from '../gen/etcd.js';
 import { decodeKeyValue } from '../mvcc/index.ts';
 import type { OnProgress, State } from './read/live-records.ts';
 
@@ -38,6 +40,8 @@ export interface RevertPlan {
   readonly writes: readonly Write[];
   /** Keys that are left as they are because their lease has ended. Without it they would never expire. */
   readonly leaseEnded: readonly Bytes[];
+  /** Keys that are the same now as they were then. */
+  readonly unchanged: number;
 }
 
 export interface RevertResult {
@@ -81,6 +85,13 @@ export async function readPresent(client: Client, prefix: Bytes, progress: OnPro
   return present;
 }
 
+/** In hexadecimal, as in an archive's manifest. It reads `prefix`, because Status may need the role root. */
+export async function clusterIdOf(client: Client, prefix: Bytes): Promise<string> {
+  const request = encodeMessage(pb.RangeRequest, { key: prefix, count_only: true, serializable: true });
+  const { header } = pb.RangeResponse.decode(await client.raw('/etcdserverpb.KV/Range', request));
+  return uint64Of(header?.cluster_id).toString(16);
+}
+
 const tooLarge = (limit: string): Error =>
   new Error(`the limit of a revert is ${limit}: revert longer prefixes, one after another`);
 
@@ -91,12 +102,15 @@ export async function planRevert(
 ): Promise<RevertPlan> {
   const writes: Write[] = [];
   const kept = new Set<Key>();
-  let bytes = 0;
+  let [bytes, unchanged] = [0, 0];
   for await (const old of earlier) {
     const key = keyOf(old.key);
     const now = present.get(key);
     if (now !== undefined) kept.add(key);
-    if (now?.digest === digestOf(old)) continue;
+    if (now?.digest === digestOf(old)) {
+      unchanged++;
+      continue;
+    }
     bytes += old.value.length;
     if (writes.length === PREFIX_KEYS_MAX) throw tooLarge(`${PREFIX_KEYS_MAX} keys`);
     if (bytes > PLAN_BYTES_MAX) throw tooLarge('2 GiB of changed values');
@@ -113,6 +127,7 @@ export async function planRevert(
   return {
     writes: writes.filter(({ lease }) => !ended.has(lease)),
     leaseEnded: writes.filter(({ lease }) => ended.has(lease)).map(({ key }) => key),
+    unchanged,
   };
 }
 

@@ -2,8 +2,8 @@
 
 export type { Logger } from '../base/index.ts';
 export { AuditFile } from './audit-file.ts';
-export type { LineBuffer } from './line-buffer.ts';
 export * from './failpoints/gofail.ts';
+export type { LineBuffer } from './line-buffer.ts';
 export type { LogRotation } from './log-file.ts';
 export * from './logger.ts';
 export type { Counts, Live } from './metrics/metric-names.ts';

@@ -61,7 +61,16 @@ describe.each(installed())('revert on $name', (target) => {
       if (events.push(type) === 3) break;
     }
     expect(events).toEqual(['put', 'put', 'delete']);
-    expect((await revert('/app/', `--to-revision=${revision}`, '--apply')).out).toContain('Nothing to change.');
+    const again = await revert('/app/', `--to-revision=${revision}`, '--apply');
+    expect(again).toMatchObject({ out: expect.stringContaining('Nothing to change.'), err: '' });
+  });
+
+  test('warns of a prefix that matches nothing, and of the archive of another cluster', async () => {
+    expect((await revert('/app/\r', '--to-revision=1')).err).toBe(
+      'Warning: no key has the prefix "/app/\\x0d", neither now nor at that point\n',
+    );
+    const { err } = await revert('/app/', '--to-revision=3', '--from', join(import.meta.dirname, 'testdata/format-1'));
+    expect(err).toMatch(/^Warning: --from is the archive of cluster \w+, and --endpoints is cluster \w+\n/);
   });
 
   test('leaves keys alone that change while it runs', async () => {
@@ -118,7 +127,8 @@ describe.each(installed())('revert on $name', (target) => {
       await client.compact((await client.del('gone/', { prefix: true })).revision);
       expect((await revert('gone/', `--to-revision=${revision}`)).err).toContain('give an archive with --from');
       await archiver.stop();
-      const { out } = await revert('gone/', '--to-time', time, '--from', archive, '--apply');
+      const { out, err } = await revert('gone/', '--to-time', time, '--from', archive, '--apply');
+      expect(err).toBe('');
       expect(out).toContain(`Reverting gone/ to revision ${revision} (`);
       expect(await valuesOf('gone/')).toEqual(['gone/0=old', 'gone/1=é']);
     });

@@ -2,6 +2,7 @@
 
 import {
   applyRevert,
+  clusterIdOf,
   describePoint,
   keysInArchive,
   keysInCluster,
@@ -28,6 +29,9 @@ export function revertCommand(argv: readonly string[], io: ProgramIo): Promise<n
     try {
       const { plan, revision } = await planFor(client, config, io);
       printPlan(plan, io);
+      if (plan.writes.length + plan.leaseEnded.length + plan.unchanged === 0) {
+        io.err(`Warning: no key has the prefix ${shownKey(config.prefix)}, neither now nor at that point\n`);
+      }
       if (plan.writes.length === 0) io.out('Nothing to change.\n');
       else if (config.applies) return await apply(client, plan, { ...config, toRevision: revision }, io);
       else {
@@ -60,6 +64,9 @@ async function planFor(
   }
   const archive = await archiveAt(from ?? '', config.identity, io);
   const warn = (message: string): void => io.err(`Warning: ${message}\n`);
+  const [archived, live] = [archive.manifest.clusterId, await clusterIdOf(client, prefix)];
+  // A cluster that was restored has a new id, so this is no error.
+  if (archived !== live) warn(`--from is the archive of cluster ${archived}, and --endpoints is cluster ${live}`);
   const { plan, point } = await withProgress(io, (progress) =>
     withPoint(archive, wanted, warn, (chosen) =>
       withState(archive, chosen, progress, async (state) => ({

@@ -14,7 +14,9 @@ test('a line is what JSON.stringify writes, in ASCII, whatever its keys and its 
   const revisions = fc.oneof(fc.maxSafeNat(), nearPowerOfTen);
   fc.assert(
     fc.property(fc.nat(), text, fc.array(text), revisions, (now, user, keys, revision) => {
-      const accesses = keys.map((key) => ({ op: 'put', range: { key: keyOf(Buffer.from(key)), end: undefined } }) as const);
+      const accesses = keys.map(
+        (key) => ({ op: 'put', range: { key: keyOf(Buffer.from(key)), end: undefined } }) as const,
+      );
       const [time, caller] = [encodeTime(now), encodeCaller(user, 'a:1', 'b')];
       const subject = { isChange: true, keys: accesses };
       buffer.clear();
