@@ -61,6 +61,16 @@ class Model {
     this.#watcher?.message(pb.WatchResponse.encode({ events }).finish());
   }
 
+  /** Lets a millisecond pass in each event-loop iteration. */
+  runClock(): Disposable {
+    const tick = (): void => {
+      this.clock.advance(1);
+      next = setImmediate(tick);
+    };
+    let next = setImmediate(tick);
+    return { [Symbol.dispose]: () => clearImmediate(next) };
+  }
+
   at(revision: number): Kv[] {
     return [...(this.states[revision]?.values() ?? [])].sort((a, b) => a.key.compare(b.key));
   }
@@ -131,6 +141,7 @@ async function copiedWithLargeValues(failure: 'large' | 'slow', largeMax: number
     [],
     large,
   );
+  using _ = model.runClock();
   model.beforePage = (kvs, listener) => {
     if (kvs.filter(({ value }) => value === large).length <= largeMax) return true;
     if (failure === 'slow') model.clock.advance(RESPONSE_MS_MAX);
@@ -147,6 +158,23 @@ test.each(['large', 'slow'] as const)('a page that is too %s is read again, smal
 test('the copy fails if a single key cannot be read', async () => {
   await expect(copiedWithLargeValues('large', 0)).rejects.toThrow('too large');
   await expect(copiedWithLargeValues('slow', 0)).rejects.toThrow(`${RESPONSE_MS_MAX} ms`);
+});
+
+test('the upstream rests four times as long as a page took it, not counting the network', async () => {
+  const model = new Model();
+  model.write(KEYS);
+  const requestedAt: number[] = [];
+  const responseMs = [30, 35, 1000];
+  model.beforePage = () => {
+    requestedAt.push(model.clock.now());
+    model.clock.advance(responseMs.shift() ?? 30);
+    return true;
+  };
+  using _ = model.runClock();
+  await model.copy();
+  const gaps = requestedAt.slice(1).map((at, i) => at - (requestedAt[i] ?? 0));
+  // The clock runs on while a page is stored.
+  expect(gaps.map((gap) => gap - (gap % 5))).toEqual([30, 35 + 20, 1000 + 100]);
 });
 
 const COUNT = 200_000;
@@ -179,8 +207,8 @@ test.each<[string, (i: number) => string]>([
     counted += to - from;
   }
   expect(read).toBe(COUNT);
-  // With one open range it would count each key 50 times.
-  expect(counted / COUNT).toBeLessThan(15);
+  // With one open range it would count each key 800 times.
+  expect(counted / COUNT).toBeLessThan(30);
   expect(pages).toBeLessThan(2000);
 });
 

@@ -8,11 +8,13 @@
  * A compaction does not restart the copy: the remaining pages are read at the newest revision. A page contributes only
  * the keys that have not changed since the watch began, and the watch has all others. So the copy is right at every
  * revision from that of its last page on. That revision is its base.
+ *
+ * Pages are small and paced, so that the upstream's own clients hardly notice the copy.
  */
 
 import { type Clock, ERRORS, exclusiveEnd, Status } from '../../base/index.ts';
 import { encodeKeyValue, type KeyValue } from '../../mvcc/index.ts';
-import { Slices } from '../../scheduler/index.ts';
+import { pause, Slices } from '../../scheduler/index.ts';
 import type { DurableBackend } from '../../storage/index.ts';
 import { CallError } from '../../wire/index.ts';
 import { NoResponseError } from '../upstream/connection.ts';
@@ -22,6 +24,11 @@ import type { UpstreamWatch } from '../upstream/upstream-watch.ts';
 import type { CopiedKeys } from './copied-keys.ts';
 import { checkSuccessor } from './event-check.ts';
 import { PageCursor } from './page-cursor.ts';
+
+/** The upstream rests this many times as long as it has worked on a page. */
+const REST_FACTOR = 4;
+/** One slow response must not stall the copy. */
+const REST_MS_MAX = 100;
 
 export interface FullCopyOptions {
   readonly upstream: Pick<Upstream, 'range' | 'now'>;
@@ -41,6 +48,8 @@ export class FullCopy {
   /** The newest revision that is stored. */
   #stored: number;
   #isCompacted = false;
+  /** The fastest response so far. It stands for the network's part of each. */
+  #roundTripMs = Infinity;
 
   constructor(options: FullCopyOptions) {
     this.#options = options;
@@ -54,14 +63,17 @@ export class FullCopy {
    * OtherHistoryError, or with CompactedUpstreamError if the watch fell behind a compaction.
    */
   async run(): Promise<number> {
-    const { upstream, keys, backend, revision, watch } = this.#options;
+    const { upstream, clock, keys, backend, revision, watch } = this.#options;
     // Revision 1 is the empty store.
     for (const range of revision > 1 ? keys.ranges : []) {
       for (const cursor = new PageCursor(range.key, exclusiveEnd(range)); !cursor.isDone; ) {
+        const requestedAt = clock.now();
         const page = await this.#readPage(cursor);
+        const restsUntil = clock.now() + this.#restMs(clock.now() - requestedAt);
         cursor.advance(page);
         await this.#storePage(page.kvs);
         await this.#storeRevisions(watch.hasNext ? Math.max(watch.newest, this.#stored + 1) : 0);
+        if (clock.now() < restsUntil) await pause(clock, restsUntil - clock.now());
       }
     }
     await this.#storeRevisions(Math.max(this.#base, (await upstream.now()).revision));
@@ -74,6 +86,11 @@ export class FullCopy {
     });
     backend.commit({ index: this.#stored, term: 0 });
     return base;
+  }
+
+  #restMs(responseMs: number): number {
+    this.#roundTripMs = Math.min(this.#roundTripMs, responseMs);
+    return Math.min(REST_MS_MAX, REST_FACTOR * (responseMs - this.#roundTripMs));
   }
 
   /** The read is linearizable: a member that lags, or a proxy's cache, would not have the revision. */

@@ -13,12 +13,12 @@
 import { type Key, type KeyRange, prefixEnd } from '../../base/index.ts';
 import type { UpstreamRange } from '../upstream/messages.ts';
 
-/** The size that a page grows to, roughly. */
-const PAGE_BYTES = 2 * 1024 * 1024;
+/** The size that a page grows to, roughly. A put may have to wait for a page, and this takes etcd a millisecond or two. */
+const PAGE_BYTES = 128 * 1024;
 const FIRST_LIMIT = 16;
-const LIMIT_MAX = 10_000;
-/** A range with more keys than this is narrowed. etcd counts them in about a millisecond. */
-const COUNTED_MAX = 20_000;
+const LIMIT_MAX = 500;
+/** A range with more keys than this is narrowed. Counting them costs etcd less than the page. */
+const COUNTED_MAX = 4000;
 
 export class PageCursor {
   limit: number = FIRST_LIMIT;
