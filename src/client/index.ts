@@ -12,8 +12,7 @@ export type { MemberAddResult, MemberInfo, MembersResult } from './admin/members
 export type { ClientCalls, WriteOptions } from './calls.ts';
 export { type Client, connect } from './client.ts';
 export { ClientError, type ClientErrorCode, CompactedError, WatchCanceledError } from './error.ts';
-export { json, jsonOf } from './kv/json.ts';
-export { type BytesInput, type Extent, textOf } from './kv/key-input.ts';
+export { type BytesInput, type Extent, json, jsonOf, textOf } from './kv/key-input.ts';
 export {
   type Compare,
   type CompareResult,

@@ -27,9 +27,8 @@ import {
 import { WATCH_LATENCY_BOUNDS_MS } from '../watch/index.ts';
 import { type CallContext, CallError } from '../wire/index.ts';
 import type { Replica } from './replica.ts';
-import { decodeResponse } from './upstream/connection.ts';
+import { decodeResponse, STATUS_METHOD } from './upstream/connection.ts';
 import { leasesOfEtcd } from './upstream/etcd-leases.ts';
-import { STATUS_METHOD } from './upstream/leader.ts';
 import { decodeRangeResponse, encodeRangeRequest } from './upstream/messages.ts';
 import { RANGE_METHOD, type Upstream } from './upstream/upstream.ts';
 

@@ -28,9 +28,8 @@ import {
   whenReady,
 } from '../wire/index.ts';
 import type { Replica } from './replica.ts';
-import { isUnavailable } from './upstream/connection.ts';
+import { isUnavailable, STATUS_METHOD } from './upstream/connection.ts';
 import { forwarded } from './upstream/forward.ts';
-import { STATUS_METHOD } from './upstream/leader.ts';
 import { RANGE_METHOD, type Upstream, WATCH_METHOD } from './upstream/upstream.ts';
 import type { SplitWatchOptions } from './watch/forwarded-watchers.ts';
 import { SplitWatch } from './watch/split-watch.ts';

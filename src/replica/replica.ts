@@ -22,8 +22,9 @@ import { type Copy, CopyDisk, ReplicaDirectory } from './copy/directory.ts';
 import { Lag } from './copy/lag.ts';
 import { Replicator } from './copy/replicator.ts';
 import { ReplicaMember } from './replica-member.ts';
+import { RESPONSE_MS_MAX } from './upstream/connection.ts';
 import { UpstreamLeader } from './upstream/leader.ts';
-import { RESPONSE_MS_MAX, type Upstream } from './upstream/upstream.ts';
+import type { Upstream } from './upstream/upstream.ts';
 import type { UpstreamWatch } from './upstream/upstream-watch.ts';
 
 /** What the cluster's console shows about a replica. */

@@ -11,8 +11,8 @@ import { type CopiedState, saveBase } from '../../src/replica/copy/copied-state.
 import { checkNewCopy } from '../../src/replica/copy/event-check.ts';
 import { FullCopy } from '../../src/replica/copy/full-copy.ts';
 import { PageCursor } from '../../src/replica/copy/page-cursor.ts';
+import { RESPONSE_MS_MAX } from '../../src/replica/upstream/connection.ts';
 import { EVERYTHING } from '../../src/replica/upstream/messages.ts';
-import { RESPONSE_MS_MAX } from '../../src/replica/upstream/upstream.ts';
 import { UpstreamWatch } from '../../src/replica/upstream/upstream-watch.ts';
 import { firstKeyOf } from '../../src/rpc/index.ts';
 import type { CallListener } from '../../src/wire/index.ts';

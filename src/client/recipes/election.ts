@@ -12,7 +12,7 @@ import { type BytesInput, checkName } from '../kv/key-input.ts';
 import type { KeyValue } from '../message.ts';
 import { printAs } from '../printing.ts';
 import type { CallOptions } from '../transport/transport.ts';
-import { cancellable } from '../watch/cancellable-iterator.ts';
+import { cancellable } from '../watch/watch.ts';
 import { acquireOwnership, Lock, type LockOptions, type LockOwnership } from './lock.ts';
 import { type QueueEntry, retryTransient, untilChanged } from './wait-queue.ts';
 

@@ -15,7 +15,6 @@
 
 import type { Keyspace, WireRange } from '../kv/keyspace.ts';
 import type { WatchEvent } from '../message.ts';
-import { cancellable } from './cancellable-iterator.ts';
 
 /** A response to a watch. */
 export interface WatchBatch {
@@ -210,3 +209,24 @@ export class Watch implements AsyncIterable<WatchEvent> {
 
 /** For messages of the wire. */
 export const FILTERS: Readonly<Record<WatchFilter, number>> = { noPut: 0, noDelete: 1 };
+
+/**
+ * Lets a reader leave a generator that waits for its next value, which may never come. A generator looks at `return`
+ * only then. So `leave` is called first, and must end what the generator waits for.
+ */
+export function cancellable<T>(
+  generator: AsyncGenerator<T, void, undefined>,
+  leave: () => void,
+): AsyncGenerator<T, void, undefined> {
+  const end = generator.return.bind(generator);
+  const fail = generator.throw.bind(generator);
+  generator.return = (value) => {
+    leave();
+    return end(value);
+  };
+  generator.throw = (error) => {
+    leave();
+    return fail(error);
+  };
+  return generator;
+}

@@ -15,15 +15,20 @@ import { type Clock, EMPTY_BYTES, ERRORS, type ErrorCode } from '../../base/inde
 import { etcdserverpb } from '../../gen/etcd.js';
 import { METHOD_TABLE } from '../../rpc/index.ts';
 import { type CallContext, CallError, type CallMetadata, type CallStatus } from '../../wire/index.ts';
-import { callUnary, decodeResponse, isUnavailable, type UpstreamConnection } from '../upstream/connection.ts';
+import {
+  callUnary,
+  decodeResponse,
+  isUnavailable,
+  NO_METADATA,
+  STATUS_METHOD,
+  type UpstreamConnection,
+} from '../upstream/connection.ts';
 
 const PLACEHOLDER = 'nobody';
-const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
 const STATUS_MS_MAX = 3000;
 /** The last patch release that rejects the placeholder, by minor version. */
 const LAST_REJECTING: Readonly<Record<string, number>> = { '3.4': 27, '3.5': 9 };
 
-const NO_METADATA: CallMetadata = new Map();
 const PLACEHOLDER_METADATA: CallMetadata = new Map([['token', PLACEHOLDER]]);
 
 export class CallerIdentity {

@@ -19,6 +19,7 @@ import {
   isUnavailable,
   MalformedResponseError,
   type OpenUpstream,
+  REQUIRE_LEADER,
   type UpstreamConnection,
   type WireConnection,
 } from './connection.ts';
@@ -39,8 +40,6 @@ export interface ChannelOptions {
   /** Whether the replica shows a certificate upstream. */
   readonly showsCertificate: boolean;
 }
-
-export const REQUIRE_LEADER: CallMetadata = new Map([['hasleader', 'true']]);
 
 /** Streams that their callers open again when they end as unavailable. */
 const MOVABLE: ReadonlySet<string> = new Set([

@@ -3,6 +3,12 @@
 import { type Bytes, type Clock, messageOf, Status } from '../../base/index.ts';
 import { CallError, type CallListener, type CallMetadata, type ClientCall } from '../../wire/index.ts';
 
+export const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
+export const NO_METADATA: CallMetadata = new Map();
+export const REQUIRE_LEADER: CallMetadata = new Map([['hasleader', 'true']]);
+/** etcd gives a proposal 5 s and two elections. */
+export const RESPONSE_MS_MAX = 7000;
+
 export interface UpstreamConnection {
   /** Whether calls can begin. */
   readonly isOpen: boolean;

@@ -7,10 +7,8 @@ import { type Bytes, EMPTY_BYTES } from '../../base/index.ts';
 import { uint64Of } from '../../codec/index.ts';
 import { etcdserverpb as pb } from '../../gen/etcd.js';
 import { type CallContext, CallError } from '../../wire/index.ts';
-import { decodeResponse } from './connection.ts';
+import { decodeResponse, STATUS_METHOD } from './connection.ts';
 import type { Upstream } from './upstream.ts';
-
-export const STATUS_METHOD = '/etcdserverpb.Maintenance/Status';
 
 /** Clients wait 5 s for a replica's Status, and need it most when the upstream hangs. */
 const STATUS_MS_MAX = 2000;

@@ -4,8 +4,7 @@ import { type Clock, messageOf, Status } from '../../base/index.ts';
 import { NO_TOKEN, TokenCache } from '../../failover/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { CallError } from '../../wire/index.ts';
-import { REQUIRE_LEADER } from './channel.ts';
-import { callUnary, decodeResponse, type UpstreamConnection } from './connection.ts';
+import { callUnary, decodeResponse, REQUIRE_LEADER, RESPONSE_MS_MAX, type UpstreamConnection } from './connection.ts';
 
 export interface UpstreamUser {
   readonly name: string;
@@ -14,8 +13,6 @@ export interface UpstreamUser {
 }
 
 const AUTHENTICATE_METHOD = '/etcdserverpb.Auth/Authenticate';
-/** etcd gives a proposal 5 s and two elections. */
-const LOGIN_MS_MAX = 7000;
 /** A replica whose password is rejected logs in twice a minute. A changed password is tried at once. */
 const LOGIN_BACKOFF_MS_MAX = 30_000;
 
@@ -59,7 +56,7 @@ export class Login {
   async #authenticate(connection: UpstreamConnection, password: string): Promise<string> {
     const request = etcdserverpb.AuthenticateRequest.encode({ name: this.#credentials.name, password }).finish();
     // Without a leader the login would wait, and then fail with an error that depends on etcd's version.
-    const options = { clock: this.#clock, timeoutMs: LOGIN_MS_MAX, metadata: REQUIRE_LEADER };
+    const options = { clock: this.#clock, timeoutMs: RESPONSE_MS_MAX, metadata: REQUIRE_LEADER };
     return decodeResponse(
       etcdserverpb.AuthenticateResponse,
       await callUnary(connection, AUTHENTICATE_METHOD, request, options),

@@ -7,7 +7,16 @@ import { type Bytes, ERRORS, present, Status } from '../../base/index.ts';
 import { isStaleTokenMessage } from '../../failover/index.ts';
 import { CallError, type CallListener, type CallMetadata } from '../../wire/index.ts';
 import { CallerIdentity } from '../auth/identity.ts';
-import { type ConnectionCall, callOn, callUnary, isUnavailable, type UpstreamConnection } from './connection.ts';
+import {
+  type ConnectionCall,
+  callOn,
+  callUnary,
+  isUnavailable,
+  NO_METADATA,
+  REQUIRE_LEADER,
+  RESPONSE_MS_MAX,
+  type UpstreamConnection,
+} from './connection.ts';
 import { Link, type LinkOptions } from './link.ts';
 import { Login, type UpstreamUser } from './login.ts';
 import {
@@ -29,14 +38,8 @@ export interface UpstreamOptions extends Omit<LinkOptions, 'admit'> {
 export const RANGE_METHOD = '/etcdserverpb.KV/Range';
 export const WATCH_METHOD = '/etcdserverpb.Watch/Watch';
 
-/** etcd gives a proposal 5 s and two elections. */
-export const RESPONSE_MS_MAX = 7000;
-
 /** A member that takes longer for a read of one key counts as partitioned, and another one is tried. */
 const PROBE_MS_MAX = 4000;
-
-const NO_METADATA: CallMetadata = new Map();
-const REQUIRE_LEADER = ['hasleader', 'true'] as const;
 
 /** The upstream is not the cluster that was copied. */
 export class OtherClusterError extends Error {
@@ -138,7 +141,7 @@ export class Upstream {
     extra: CallMetadata,
     listener: CallListener,
   ): Promise<ConnectionCall> {
-    const metadata = new Map([...(await this.#ownMetadata(connection)), REQUIRE_LEADER, ...extra]);
+    const metadata = new Map([...(await this.#ownMetadata(connection)), ...REQUIRE_LEADER, ...extra]);
     return callOn(connection, path, listener, metadata);
   }
 
@@ -178,7 +181,7 @@ export class Upstream {
   ): Promise<Bytes> {
     const { clock, credentials } = this.#options;
     const attempt = async (): Promise<Bytes> => {
-      const metadata = new Map([...(await this.#ownMetadata(connection)), REQUIRE_LEADER]);
+      const metadata = new Map([...(await this.#ownMetadata(connection)), ...REQUIRE_LEADER]);
       return await callUnary(connection, path, request, { clock, timeoutMs, metadata });
     };
     try {
