@@ -91,7 +91,7 @@ class MockUpstream {
     return `127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
 
-  /** Moves to a revision, and tells the watch about it with this event. */
+  /** Moves to a revision, and sends this event for it. */
   advance(revision: number, event: object): void {
     this.revision = revision;
     this.#watch?.write(grpcMessage(Buffer.from(pb.WatchResponse.encode({ events: [event] }).finish())));

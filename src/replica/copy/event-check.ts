@@ -5,7 +5,7 @@
  *     the copy has a: created 3, version 5      put a: created 3, version 6      delete a
  *     the copy lacks a                          put a: created now, version 1
  *
- * If one does not, either the event or the copy is wrong, and the replica cannot tell which. So all checks here fail
+ * If one does not, either the event or the copy is wrong, and the replica cannot know which. So all checks here fail
  * with OtherHistoryError, which discards the copy.
  */
 
