@@ -13,7 +13,6 @@ import {
   peerUrlsOfInput,
 } from './admin/members.ts';
 import type { Core } from './core.ts';
-import { bigintOf } from './integer.ts';
 import { type BytesInput, bytesOfInput, idOfInput, integerOfInput, secondsOfInput } from './kv/key-input.ts';
 import type { Keyspace } from './kv/keyspace.ts';
 import {
@@ -54,6 +53,7 @@ import {
   leaseGrantResult,
   leaseTimeResult,
 } from './lease/lease.ts';
+import { bigintOf } from './message.ts';
 import { checkNames, EXTENT } from './options.ts';
 import { printAs } from './printing.ts';
 import { type Fence, FencedError, fenceOf } from './recipes/fence.ts';

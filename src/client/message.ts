@@ -3,9 +3,8 @@
  * the message that they came with, and keep it in memory: copy those that are kept for long.
  */
 
-import { type Bytes, EMPTY_BYTES } from '../base/index.ts';
+import { assert, type Bytes, EMPTY_BYTES } from '../base/index.ts';
 import { mvccpb } from '../gen/etcd.js';
-import { bigintOf, numberOf } from './integer.ts';
 import type { Keyspace } from './kv/keyspace.ts';
 import { printAs, shown } from './printing.ts';
 
@@ -85,4 +84,35 @@ export function watchEventOf(space: Keyspace, event: mvccpb.Event.$Properties): 
     kv: keyValueOf(space, event.kv ?? {}),
     previous: maybeKeyValueOf(space, event.prev_kv),
   };
+}
+
+/** The parts of a Long (npm: long) that are needed. */
+export interface LongLike {
+  readonly low: number;
+  readonly high: number;
+  readonly unsigned: boolean;
+}
+
+/** A 64-bit integer as protobufjs decodes it: a Long, or the number 0 where the field is absent. */
+export type Int64 = LongLike | number | null | undefined;
+
+const TWO_POW_32 = 0x1_0000_0000;
+
+/** The number, which must be one that a double holds exactly. */
+export function numberOf(value: Int64): number {
+  if (value === null || value === undefined) return 0;
+  const number =
+    typeof value === 'number'
+      ? value
+      : (value.unsigned ? value.high >>> 0 : value.high) * TWO_POW_32 + (value.low >>> 0);
+  assert(Number.isSafeInteger(number), () => `an integer beyond 2^53: ${number}`);
+  return number;
+}
+
+/** The integer, exact in all its 64 bits. */
+export function bigintOf(value: Int64): bigint {
+  if (value === null || value === undefined) return 0n;
+  if (typeof value === 'number') return BigInt(value);
+  const bits = (BigInt(value.high >>> 0) << 32n) | BigInt(value.low >>> 0);
+  return value.unsigned ? bits : BigInt.asIntN(64, bits);
 }

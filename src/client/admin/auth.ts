@@ -10,9 +10,9 @@
 import { type Bytes, EMPTY_BYTES } from '../../base/index.ts';
 import type { Retry } from '../../failover/index.ts';
 import { authpb, etcdserverpb as pb } from '../../gen/etcd.js';
-import { numberOf } from '../integer.ts';
 import { type BytesInput, described, type Extent, kindOf } from '../kv/key-input.ts';
 import { WHOLE_STORE } from '../kv/keyspace.ts';
+import { numberOf } from '../message.ts';
 import type { CallOptions } from '../transport/transport.ts';
 
 /** What a permission allows. */

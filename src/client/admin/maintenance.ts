@@ -1,7 +1,7 @@
 /** The state of a member. */
 
 import type { etcdserverpb } from '../../gen/etcd.js';
-import { bigintOf, numberOf } from '../integer.ts';
+import { bigintOf, numberOf } from '../message.ts';
 import { withJson } from '../printing.ts';
 
 /** The state of a member. `JSON.stringify` writes its ids as decimal text. */

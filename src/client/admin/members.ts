@@ -1,7 +1,7 @@
 /** The members of a cluster. */
 
 import type { etcdserverpb } from '../../gen/etcd.js';
-import { bigintOf } from '../integer.ts';
+import { bigintOf } from '../message.ts';
 import { withJson } from '../printing.ts';
 
 /** A member. */

@@ -1,9 +1,8 @@
 /** The requests and responses of the KV service on the wire, for the keys of a keyspace. */
 
 import { etcdserverpb } from '../../gen/etcd.js';
-import { numberOf } from '../integer.ts';
 import { leaseField } from '../lease/lease.ts';
-import { keyValueOf, maybeKeyValueOf } from '../message.ts';
+import { keyValueOf, maybeKeyValueOf, numberOf } from '../message.ts';
 import { checkNames, EXTENT, isOn, type Names } from '../options.ts';
 import { checkFence, type Fence } from '../recipes/fence.ts';
 import { CALL, type CallOptions } from '../transport/transport.ts';

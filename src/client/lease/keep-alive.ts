@@ -21,7 +21,7 @@ import { backgroundTimer, REAL_CLOCK } from '../../clock/index.ts';
 import { isStaleTokenMessage } from '../../failover/index.ts';
 import { etcdserverpb } from '../../gen/etcd.js';
 import { ClientError, closedError } from '../error.ts';
-import { bigintOf, numberOf } from '../integer.ts';
+import { bigintOf, numberOf } from '../message.ts';
 import type { RawStream, StreamStatus } from '../transport/connection.ts';
 import { backoffMs } from '../transport/deadline.ts';
 import type { Transport } from '../transport/transport.ts';

@@ -12,8 +12,8 @@
  */
 
 import { etcdserverpb } from '../../gen/etcd.js';
-import { bigintOf, numberOf } from '../integer.ts';
 import type { Keyspace } from '../kv/keyspace.ts';
+import { bigintOf, numberOf } from '../message.ts';
 import { withJson } from '../printing.ts';
 
 /** A new lease. */

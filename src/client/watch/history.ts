@@ -12,7 +12,7 @@ import type { Bytes } from '../../base/index.ts';
 import { isTransient } from '../../failover/index.ts';
 import { etcdserverpb, mvccpb } from '../../gen/etcd.js';
 import { ClientError, CompactedError } from '../error.ts';
-import { bigintOf, numberOf } from '../integer.ts';
+import { bigintOf, numberOf } from '../message.ts';
 import type { Transport } from '../transport/transport.ts';
 
 type WireKeyValue = mvccpb.KeyValue.$Properties;
