@@ -18,8 +18,12 @@ test('a copy that is not wanted stays until there is a new one', async () => {
     logger: SILENT_LOGGER,
   });
   const origin = { clusterId: 1n, memberId: 2n, keys: new CopiedKeys(['/a/']) };
-  const { backend, name } = await directory.make(origin, async () => undefined);
+  const first = await directory.make(origin, async () => undefined);
+  const { backend, name } = first;
+  await directory.complete(first);
   await backend.close();
+  // A newer one that was not completed does not count.
+  await (await directory.make(origin, async () => undefined)).backend.close();
   expect(await directory.find(() => false)).toBeUndefined();
   const found = await directory.find(({ keys }) => keys.isSame(origin.keys));
   expect(found?.name).toBe(name);

@@ -85,6 +85,7 @@ export class Copier {
       });
       const state = await CopiedState.load(copy.backend, clock, logger);
       await checkNewCopy(state.store, clock);
+      await directory.complete(copy);
       this.#skipsHistory = false;
       return { copy, state, watch };
     } catch (error) {

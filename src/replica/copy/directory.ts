@@ -97,8 +97,8 @@ export class ReplicaDirectory {
   }
 
   /**
-   * Makes a copy: `fill` writes everything into an empty backend and makes it durable. If `fill` rejects, the directory
-   * of the copy is removed.
+   * Makes a copy: `fill` writes everything into an empty backend. If it rejects, the copy is removed. Call
+   * complete() or discard() next.
    */
   async make(origin: Origin, fill: (backend: DurableBackend) => Promise<void>): Promise<Copy> {
     const last = (await this.#names()).at(-1);
@@ -106,7 +106,6 @@ export class ReplicaDirectory {
     const backend = await this.#open(name);
     try {
       await fill(backend);
-      backend.putState(ORIGIN_STATE, encodeOrigin(origin));
       backend.commit(backend.applied);
       await backend.checkpoint();
     } catch (error) {
@@ -116,6 +115,13 @@ export class ReplicaDirectory {
     // The copy is reopened, so that its content is read from the disk.
     await backend.close();
     return { name, backend: await this.#open(name), origin };
+  }
+
+  /** Marks a new copy as complete, so that a restart may use it. */
+  async complete({ backend, origin }: Copy): Promise<void> {
+    backend.putState(ORIGIN_STATE, encodeOrigin(origin));
+    backend.commit(backend.applied);
+    await backend.checkpoint();
   }
 
   /** Closes and removes a copy that is not in use. */
