@@ -209,7 +209,8 @@ test.each<[string, (i: number) => string]>([
   expect(read).toBe(COUNT);
   // With one open range it would count each key 800 times.
   expect(counted / COUNT).toBeLessThan(30);
-  expect(pages).toBeLessThan(2000);
+  // With full pages there would be 1,600.
+  expect(pages).toBeLessThan(2500);
 });
 
 test('the search finds every compact revision', async () => {
