@@ -6,7 +6,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Bytes, EMPTY_BYTES } from '../../src/base/index.ts';
 import { RealClock } from '../../src/clock/index.ts';
-import { etcdserverpb as pb } from '../../src/gen/etcd.js';
+import { mvccpb, etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { EVERYTHING } from '../../src/replica/upstream/messages.ts';
 import { RANGE_METHOD, Upstream } from '../../src/replica/upstream/upstream.ts';
 import { UpstreamWatch } from '../../src/replica/upstream/upstream-watch.ts';
@@ -55,16 +55,17 @@ async function upstreamThatSends(message: Bytes): Promise<Upstream> {
   return upstream;
 }
 
-const withEvent = (type: number, revision: number, version: number): Bytes =>
+const { PUT, DELETE } = mvccpb.Event.EventType;
+const withEvent = (type: mvccpb.Event.EventType, revision: number, version: number): Bytes =>
   pb.WatchResponse.encode({ events: [{ type, kv: { mod_revision: revision, version } }] }).finish();
 
 test.each([
   ['a truncated response', TRUNCATED],
   ['an event with a truncated value', Buffer.from([0x5a, 6, 0x12, 4, 0x18, 5, 0x2a, 0x7f])],
   ['an event whose key is a number', Buffer.from([0x5a, 6, 0x12, 4, 0x08, 1, 0x18, 5])],
-  ['an event from before the start', withEvent(0, 4, 1)],
-  ['a put without a version', withEvent(0, 5, 0)],
-  ['a delete with a version', withEvent(1, 5, 1)],
+  ['an event from before the start', withEvent(PUT, 4, 1)],
+  ['a put without a version', withEvent(PUT, 5, 0)],
+  ['a delete with a version', withEvent(DELETE, 5, 1)],
 ])('%s ends the watch with its cause', async (_, message) => {
   const upstream = await upstreamThatSends(message);
   const watch = await UpstreamWatch.open(upstream, await upstream.link.connection(), 5);

@@ -13,7 +13,7 @@
 import { type Key, type KeyRange, prefixEnd } from '../../base/index.ts';
 import type { UpstreamRange } from '../upstream/messages.ts';
 
-/** The size that a page grows to, roughly. A put may have to wait for a page, and this takes etcd a millisecond or two. */
+/** The size that a page grows to, roughly. A put may have to wait for a page, which takes etcd about 2 ms. */
 const PAGE_BYTES = 128 * 1024;
 const FIRST_LIMIT = 16;
 const LIMIT_MAX = 500;
