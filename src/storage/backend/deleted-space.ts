@@ -17,20 +17,20 @@ const MERGE_SHARE_MIN = 1 / 2;
 const BEFORE_ALL_KEYS = '!';
 const AFTER_ALL_KEYS = '\u007f';
 
-export type KeyRange = readonly [from: string, to: string];
+export type RowRange = readonly [from: string, to: string];
 
 export class DeletedSpace {
   /** The size of the deleted records that may still be on disk. */
   bytes: number;
   /** Merges the ranges, after everything that is committed has been written. */
-  readonly #merge: (ranges: Iterable<KeyRange>) => Promise<void>;
+  readonly #merge: (ranges: Iterable<RowRange>) => Promise<void>;
   /** What was deleted since the last merge began: its size, and its first and last revision. */
   #recentBytes = 0;
   #first = Number.POSITIVE_INFINITY;
   #last = 0;
   #running = 0;
 
-  constructor(bytes: number, merge: (ranges: Iterable<KeyRange>) => Promise<void>) {
+  constructor(bytes: number, merge: (ranges: Iterable<RowRange>) => Promise<void>) {
     this.bytes = bytes;
     this.#merge = merge;
   }
@@ -57,7 +57,7 @@ export class DeletedSpace {
     return this.#run(steps([BEFORE_ALL_KEYS, AFTER_ALL_KEYS], 0, currentRevision, storeBytes), this.bytes);
   }
 
-  async #run(ranges: Iterable<KeyRange>, freedBytes: number): Promise<void> {
+  async #run(ranges: Iterable<RowRange>, freedBytes: number): Promise<void> {
     this.#recentBytes = 0;
     this.#first = Number.POSITIVE_INFINITY;
     this.#last = 0;
@@ -72,7 +72,7 @@ export class DeletedSpace {
 }
 
 /** Divides a range that has `bytes` between two revisions. */
-function* steps([from, to]: KeyRange, first: number, end: number, bytes: number): Iterable<KeyRange> {
+function* steps([from, to]: RowRange, first: number, end: number, bytes: number): Iterable<RowRange> {
   const count = Math.ceil(bytes / STEP_BYTES);
   let next = from;
   for (let step = 1; step < count; step++) {

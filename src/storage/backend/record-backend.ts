@@ -20,7 +20,7 @@ import {
   SnapshotRejectedError,
 } from './backend.ts';
 import { BatchWriter } from './batch-writer.ts';
-import { DeletedSpace, type KeyRange } from './deleted-space.ts';
+import { DeletedSpace, type RowRange } from './deleted-space.ts';
 import { free, type OrderedTable } from './ordered-table.ts';
 import { RecordBytesBound } from './record-bytes-bound.ts';
 import { CACHE_BYTES, RecordCache } from './record-cache.ts';
@@ -297,7 +297,7 @@ export class RecordBackend implements DurableBackend {
     return this.#deleted.defragment(this.sizeBytes(), this.#mark.currentRevision);
   }
 
-  async #merge(ranges: Iterable<KeyRange>): Promise<void> {
+  async #merge(ranges: Iterable<RowRange>): Promise<void> {
     await this.#writer.written();
     for (const [from, to] of ranges) {
       this.#writer.checkWritable();
