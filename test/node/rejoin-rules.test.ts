@@ -122,6 +122,10 @@ describe('decide', () => {
     [['blank', 'notLeader'], 'wait'],
     [['notLeader', 'join'], 'join'],
     [[undefined, 'notMember'], 'notMember'],
+    // The first address belongs to another cluster by now.
+    [['notMember', 'join'], 'join'],
+    [['notMember', 'wait'], 'wait'],
+    [['wait', 'join'], 'join'],
     [['blank', unnamed], 'bootstrap'],
     [[added, added], 'join'],
     [[added, undefined], 'wait'],

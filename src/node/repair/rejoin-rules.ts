@@ -166,7 +166,10 @@ export function decide(round: Round): Decision {
   const { initial, responses } = round;
   for (const { verdict, clusterId, members } of responses) {
     if (verdict?.kind === 'join') return { kind: 'join', id: verdict.id, clusterId, members };
-    if (verdict?.kind === 'wait' || verdict?.kind === 'notMember') return verdict;
+  }
+  // In this order, because an initial member may have left for another cluster, whose leader does not know this one.
+  for (const kind of ['wait', 'notMember'] as const) {
+    for (const { verdict } of responses) if (verdict?.kind === kind) return verdict;
   }
   const silent = initial.filter((urls) => !responses.some(({ from }) => isAt(urls, { peerUrls: from })));
   if (round.isBlank && responses.every(isBlank)) {
