@@ -165,6 +165,26 @@ test('if a majority has lost its data, the members wait and say so', async () =>
   expect((await client.get('key')).kvs.map(({ value }) => textOf(value))).toEqual(['acknowledged']);
 });
 
+test('a store that has lost its log keeps members without data from starting a new cluster', async () => {
+  await using cluster = await startCluster({ flags: FLAGS });
+  const [keeper, one, other] = await rolesIn(cluster);
+  {
+    await using client = clientOf(cluster, [keeper]);
+    await putUntilTaken(client, 'key', 'acknowledged');
+  }
+  await Promise.all([keeper.stop(), one.kill(), other.kill()]);
+  await Promise.all([rm(`${keeper.dataDir}/member/wal`, { recursive: true }), wipe(one), wipe(other)]);
+  const before = (await logOf(keeper)).length;
+  const newLog = async (): Promise<string> => (await logOf(keeper)).slice(before);
+  await keeper.start();
+  await expect.poll(newLog).toContain('waits to join');
+  await Promise.all([one.start(), other.start()]);
+  const waiting = 'no leader (other members: 0 with data, 2 without';
+  await expect.poll(newLog).toMatch(/2 without|moved the old data aside/);
+  expect(await readdir(keeper.dataDir)).toEqual(['member']);
+  for (const member of [one, other]) await expect.poll(() => logOf(member)).toContain(waiting);
+});
+
 test('a cluster grows from one member: a second voter, then a learner that is promoted', async () => {
   await using cluster = await startCluster({ size: 1, flags: [...FLAGS, '--auto-promote-learners'] });
   await using client = clientOf(cluster, cluster.members);

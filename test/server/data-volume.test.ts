@@ -25,7 +25,7 @@ const volumeWith = (wal?: string): DataVolume =>
 
 test('each move gets a directory of its own, and leaves a trace', async () => {
   const volume = volumeWith();
-  expect([await volume.hasLog(), await volume.hasSetAside(), await volume.setAside()]).toEqual([
+  expect([await volume.hasLog(), await volume.hasHadData(), await volume.setAside()]).toEqual([
     false,
     false,
     undefined,
@@ -34,9 +34,20 @@ test('each move gets a directory of its own, and leaves a trace', async () => {
     await create('data/member/FORMAT', `data/member/wal/${FIRST}`);
     expect(await volume.hasLog()).toBe(true);
     expect(await volume.setAside()).toBe(`${top}/data/lost-${number}`);
-    expect([await volume.hasLog(), await volume.hasSetAside()]).toEqual([false, true]);
+    expect([await volume.hasLog(), await volume.hasHadData()]).toEqual([false, true]);
     expect(await readdir(`${top}/data/lost-${number}/wal`)).toEqual([FIRST]);
   }
+});
+
+test.each([
+  ['a kill before the store was created', 'watchraft 2', [], false],
+  ['a store whose files are gone', 'watchraft 2', ['data/member/DB'], true],
+  ['an unfinished restore', 'watchraft 2, a snapshot is being restored', [], true],
+])('whether a directory without a log has had data: %s', async (_, format, paths, expected) => {
+  await create('data/member/FORMAT', ...paths);
+  await writeFile(`${top}/data/member/FORMAT`, `${format}\n`);
+  // The second call finds the empty store that the first has created.
+  expect([await volumeWith().hasHadData(), await volumeWith().hasHadData()]).toEqual([expected, expected]);
 });
 
 test("another program's directory stays where it is", async () => {

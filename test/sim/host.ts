@@ -73,7 +73,7 @@ export class SimulatedHost implements Supervisor {
         mayBootstrap: true,
         volume: {
           hasLog: () => ifAlive(async () => this.#hasDisk && (await this.member.hasLog())),
-          hasSetAside: () => ifAlive(() => this.#hasSetAside),
+          hasHadData: () => ifAlive(() => this.#hasSetAside),
           setAside: () => ifAlive(() => this.#setAside()),
         },
         request: (urls, request) => this.#request(process, urls, request),

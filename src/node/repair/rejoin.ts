@@ -29,8 +29,8 @@ const REMEDY =
 /** The member's files, as a whole. */
 export interface Volume {
   hasLog(): Promise<boolean>;
-  /** Whether data was moved aside earlier. That proves that a cluster has existed. */
-  hasSetAside(): Promise<boolean>;
+  /** Whether data was moved aside earlier, or a store has outlived its log. Both prove that a cluster has existed. */
+  hasHadData(): Promise<boolean>;
   /** Moves the data aside, durably. Resolves to its new path, or to undefined if there is none. */
   setAside(): Promise<string | undefined>;
 }
@@ -102,7 +102,7 @@ async function recover(lost: Loss, options: RejoinOptions): Promise<Start | unde
   };
   // At once, because a later leader could not tell that the log is outdated. Other data stays until there is a new id.
   if (lost.loss === 'outdated') await setAside();
-  const isBlank = lost.loss === 'empty' && options.mayBootstrap && !(await volume.hasSetAside());
+  const isBlank = lost.loss === 'empty' && options.mayBootstrap && !(await volume.hasHadData());
   const port = await options.listen({ clusterId: 0n, members: [], verdict: { kind: isBlank ? 'blank' : 'lost' } });
   let start: Start | undefined;
   try {

@@ -9,9 +9,10 @@
  */
 
 import { readdir, rename } from 'node:fs/promises';
+import { REAL_CLOCK } from '../../clock/index.ts';
 import type { ServerConfig } from '../../config/index.ts';
 import type { Volume } from '../../node/index.ts';
-import { DataDirectoryError, errorCode, hasWal, NodeDisk } from '../../storage/index.ts';
+import { DataDirectoryError, errorCode, hasWal, isStoreUnused, LevelDatabases, NodeDisk } from '../../storage/index.ts';
 
 const SET_ASIDE = /^lost-(\d+)(?:\.moving)?$/;
 const MOVING = '.moving';
@@ -46,18 +47,26 @@ export class DataVolume implements Volume {
     }
   }
 
-  async hasSetAside(): Promise<boolean> {
-    return (await this.#lastNumber()) > 0;
+  async hasHadData(): Promise<boolean> {
+    if ((await this.#lastNumber()) > 0) return true;
+    if (!(await this.#isClaimed())) return false;
+    // Nothing is written, so a failure can only be a rejection.
+    const backend = { clock: REAL_CLOCK, onFailure: () => undefined };
+    return !(await isStoreUnused({ disk: this.#disk, path: this.#data, tables: new LevelDatabases(), backend }));
   }
 
   async setAside(): Promise<string | undefined> {
-    // Without FORMAT the directory is not watchraft's. Opening it says so.
-    if (!(await namesIn(`${this.#data}/member`)).includes('FORMAT')) return undefined;
+    if (!(await this.#isClaimed())) return undefined;
     const path = `${this.#data}/lost-${(await this.#lastNumber()) + 1}`;
     await rename(`${this.#data}/member`, this.#wal === undefined ? path : `${path}${MOVING}`);
     await this.#disk.syncDirectory(this.#data);
     await this.#finishMove();
     return path;
+  }
+
+  /** Without FORMAT the directory is new, or not watchraft's. Opening it says so. */
+  async #isClaimed(): Promise<boolean> {
+    return (await namesIn(`${this.#data}/member`)).includes('FORMAT');
   }
 
   async #lastNumber(): Promise<number> {

@@ -19,7 +19,12 @@
  */
 
 import type { WalMetadata } from '../../codec/index.ts';
-import { BackendCorruptError, type BackendOptions, type DurableBackend } from '../backend/backend.ts';
+import {
+  BackendCorruptError,
+  type BackendOptions,
+  DataDirectoryError,
+  type DurableBackend,
+} from '../backend/backend.ts';
 import type { Tables } from '../backend/ordered-table.ts';
 import type { FillStore } from '../backend/record-sink.ts';
 import { type Disk, isOutOfSpace } from '../disk/disk.ts';
@@ -113,6 +118,34 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
     };
   } catch (error) {
     await backend.close();
+    throw error;
+  }
+}
+
+/**
+ * Whether the store in a claimed directory is known to be without entries, as after a kill during the first start. It
+ * does not look at the log. Rejects with DataDirectoryError if the store cannot be opened.
+ */
+export async function isStoreUnused(
+  options: Pick<DataDirectoryOptions, 'disk' | 'path' | 'tables' | 'backend'>,
+): Promise<boolean> {
+  const { disk } = options;
+  const member = `${options.path}/member`;
+  try {
+    await claimDirectory(disk, member, MEMBER_OWNER);
+  } catch (error) {
+    // An unfinished restore, or an unknown format.
+    if (error instanceof DataDirectoryError) return false;
+    throw error;
+  }
+  try {
+    const store = await StoreDirectory.find({ ...options, member });
+    const backend = await writable(store.path, () => store.open(() => upgradeFormat(disk, member, MEMBER_OWNER)));
+    const { index } = backend.applied;
+    await backend.close();
+    return index === 0;
+  } catch (error) {
+    if (error instanceof BackendCorruptError) return false;
     throw error;
   }
 }
