@@ -22,8 +22,11 @@ const { Z_BEST_SPEED, Z_NO_COMPRESSION } = constants;
 const COMPRESSIBLE_RATIO = 0.95;
 const SAMPLES = 4;
 const SAMPLE_BYTES = 32 * 1024;
-/** With zlib's default of 16 kB, each file would take hundreds of round trips to the thread pool. */
-const ZLIB_CHUNK_BYTES = 256 * 1024;
+/**
+ * With zlib's default of 16 kB, a large file would take hundreds of round trips to the thread pool. With the largest
+ * size for all, thousands of small files would cause a full garbage collection for every few hundred.
+ */
+const chunkSizeFor = ({ length }: Bytes): number => Math.min(1024 + 4 * length, 256 * 1024);
 
 /** A file of the archive is missing or corrupt. */
 export class ArchiveFileError extends Error {
@@ -61,7 +64,7 @@ export async function seal(
 }
 
 function compressed(content: Bytes, level: number): Promise<Buffer> {
-  return promisify(gzip)(content, { level, chunkSize: ZLIB_CHUNK_BYTES });
+  return promisify(gzip)(content, { level, chunkSize: chunkSizeFor(content) });
 }
 
 /** Trying to compress encrypted values, such as Kubernetes may store, would take most of the archiver's CPU time. */
@@ -94,7 +97,7 @@ export async function contentOf({ name, encrypted, body }: Envelope, decrypt: De
       throw new Error(`${name} cannot be decrypted with the keys in --identity: ${messageOf(cause)}`, { cause });
     });
   }
-  return await promisify(gunzip)(packed, { chunkSize: ZLIB_CHUNK_BYTES }).catch((cause: unknown) => {
+  return await promisify(gunzip)(packed, { chunkSize: chunkSizeFor(packed) }).catch((cause: unknown) => {
     throw new ArchiveFileError(name, `is corrupt: ${messageOf(cause)}`, { cause });
   });
 }
