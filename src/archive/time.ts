@@ -3,6 +3,7 @@
  *
  *     2026-12-26T09:30:00Z    2026-12-26 09:30:00.5 +01:00    2026-12-26 09:30 UTC
  *     2026-12-26 09:30        2026/12/26    09:30    yesterday 9:30 pm        in the local time zone
+ *     26 Dec 2026 09:30       Sat Dec 26 09:30:00 UTC 2026    20261226T093000.120Z
  *     15m ago                 1h 30m ago    2 days ago
  *     @1798277400             seconds since 1970
  *
@@ -23,8 +24,12 @@ const UNITS: readonly (readonly [names: RegExp, ms: number])[] = [
   [/^(?:w|weeks?)$/, 7 * DAY_MS],
 ];
 
+const MONTH_OR_MINUTE = /\d\s*M(?![A-Za-z])/;
+
 /** Milliseconds. Accepts etcd's durations, and also days, weeks, spaces and words. Undefined for anything else. */
 export function parseSpan(text: string): number | undefined {
+  // Some tools read 1M as a month. As a minute in --retention, it would remove nearly all of an archive.
+  if (MONTH_OR_MINUTE.test(text)) return undefined;
   const span = text.trim().toLowerCase();
   if (!/^(?:\d+(?:\.\d+)?\s*[a-z]+\s*)+$/.test(span)) return parseDuration(span);
   let ms = 0;
@@ -35,11 +40,26 @@ export function parseSpan(text: string): number | undefined {
 }
 
 const ABSOLUTE = new RegExp(
-  String.raw`^(?:(?<year>\d{4})[-/.](?<month>\d\d?)[-/.](?<day>\d\d?)|(?<relative>today|yesterday))?(?:t|,? |_)?` +
+  String.raw`^(?:(?<year>[1-9]\d{3})[-/.](?<month>\d\d?)[-/.](?<day>\d\d?)|(?<relative>today|yesterday))?(?:t|,? (?:at )?|_)?` +
     String.raw`(?:(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)? ?(?<half>am|pm)?)? ?` +
     // Go prints an offset and then the zone's name.
     String.raw`(?:(?<utc>z|utc|gmt)?(?:(?<sign>[+-])(?<zoneHour>[01]?\d)(?::?(?<zoneMinute>[0-5]\d))?(?: [a-z]+)?)?)$`,
 );
+
+const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
+const MONTH = `(?<month>${MONTHS.join('|')})[a-z]*`;
+const NAMED_MONTH_DATES = [
+  String.raw`(?<day>\d\d?)\.? ${MONTH},? (?<year>\d{4})(?<rest>.*)`,
+  String.raw`${MONTH} (?<day>\d\d?),? (?<year>\d{4})(?<rest>.*)`,
+  String.raw`${MONTH} (?<day>\d\d?)(?<rest> .*) (?<year>\d{4})`,
+].map((date) => new RegExp(`^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?${date}$`));
+
+/** Rewrites a date with the name of a month, or a time as in an archive's file names, into the form of ABSOLUTE. */
+function withNumericDate(text: string): string {
+  const { year, month = '', day, rest } = NAMED_MONTH_DATES.find((date) => date.test(text))?.exec(text)?.groups ?? {};
+  if (year !== undefined) return `${year}-${MONTHS.indexOf(month) + 1}-${day}${rest}`;
+  return text.replace(/^(\d{4})(\d\d)(\d\dt\d\d)(\d\d)(\d\d)/, '$1-$2-$3:$4:$5');
+}
 
 const EXAMPLES = "Write it like '2026-12-26 09:30' (local time), '2026-12-26T09:30:00Z' or '15m ago'";
 
@@ -50,18 +70,20 @@ export function parseTime(typed: string, now: number): number {
     .toLowerCase()
     // A manifest or an env file passes quotes on, and a word processor curls them.
     .replace(/^["'\u2018-\u201e]|["'\u2018-\u201e]$/g, '')
+    .trim()
     .replace(/\s+/g, ' ')
     .replace(/[\u2010-\u2015\u2212]/g, '-');
   const invalid = (problem: string): Error => new Error(`${JSON.stringify(typed)} ${problem}`);
+  if (MONTH_OR_MINUTE.test(typed)) throw invalid('is ambiguous: write m for minutes, or d for days');
   if (text === 'now') return now;
   if (/^@\d{1,11}(?:\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000);
   const ago = text.endsWith('ago') ? parseSpan(text.slice(0, -3).replace(/^an? /, '1')) : undefined;
   if (ago !== undefined && ago >= 0 && ago <= now) return now - Math.round(ago);
   if (/^\d\d?[-/.]\d\d?[-/.]\d{2,4}\b/.test(text)) throw invalid(`must begin with the year. ${EXAMPLES}`);
-  const fields = ABSOLUTE.exec(text)?.groups;
+  const fields = ABSOLUTE.exec(withNumericDate(text))?.groups;
   const hasZone = (fields?.['utc'] ?? fields?.['sign']) !== undefined;
   if (fields === undefined || (fields['hour'] === undefined && (hasZone || fields['year'] === undefined))) {
-    if (/:\d\d (?![ap]m$)[a-z]{2,5}$/.test(text))
+    if (/:\d\d (?!(?:[ap]m|utc|gmt)\b)[a-z][a-z/_]+(?: \d{4})?$/.test(text))
       throw invalid('names a time zone: write UTC or an offset like +01:00');
     throw invalid(`is not a time. ${EXAMPLES}`);
   }

@@ -27,6 +27,11 @@ test.each([
   ['1h 30m ago', '2026-12-26T21:50:00.000Z'],
   ['2 Days ago', '2026-12-24T23:20:00.000Z'],
   ['an hour ago', '2026-12-26T22:20:00.000Z'],
+  ['Sat Dec 26 09:30:00 UTC 2026', '2026-12-26T09:30:00.000Z'],
+  ['Sat Dec  5 09:30:00 PM UTC 2026', '2026-12-05T21:30:00.000Z'],
+  ['Sat, 26 Dec 2026 09:30:00 GMT', '2026-12-26T09:30:00.000Z'],
+  ['December 26, 2026 at 9:30\u202fAM', '2026-12-26T08:30:00.000Z'],
+  ['20261226T093000.120Z', '2026-12-26T09:30:00.120Z'],
   ['@1798277400', '2026-12-26T09:30:00.000Z'],
 ])('%j is %s', (typed, expected) => expect(formatTime(parseTime(typed, NOW))).toBe(expected));
 
@@ -35,6 +40,11 @@ test.each([
   ['15m', 'is not a time'],
   ['-15m ago', 'is not a time'],
   ['15 months ago', 'is not a time'],
+  ['1M ago', 'is ambiguous'],
+  ['Sat 09:30', 'is not a time'],
+  ['0026-12-26 09:30', 'is not a time'],
+  ['Sat Dec 26 09:30:00 CET 2026', 'write UTC or an offset'],
+  ['2026-12-26 09:30 Europe/Berlin', 'write UTC or an offset'],
   ['4711', 'is not a time'],
   ['2026-12-26-05', 'is not a time'],
   ['01/02/2026 09:30', 'must begin with the year'],
@@ -49,3 +59,5 @@ test('durations may have days, weeks and words', () => {
   const spans = ['7d', '1w 12h', '1.5 hours', '1h30m', '250ms', '7', 'd'].map(parseSpan);
   expect(spans).toEqual([604_800_000, 648_000_000, 5_400_000, 5_400_000, 250, undefined, undefined]);
 });
+
+test('1M is no duration, because it may mean a month', () => expect(parseSpan('1M')).toBeUndefined());
