@@ -7,7 +7,7 @@ import { ConfigError } from './flags/flag.ts';
 import { variableOf } from './flags/flag-table.ts';
 import type { Runtime } from './flags/help.ts';
 import { isSecure } from './flags/url.ts';
-import { ownVariableOf, readReplicaFlags, serverConfigOf, type UpstreamConfig } from './replica-config.ts';
+import { ownVariableOf, readReplicaFlags, serverConfigOf, UPSTREAM_FLAGS, type UpstreamConfig } from './replica-config.ts';
 
 export const ARCHIVE_USAGE = `Usage:
 
@@ -46,14 +46,6 @@ by the files in ~/.aws.
 `;
 
 const OWN_FLAGS = ['to', 'flush-interval', 'base-interval', 'retention', 'max-catch-up', 'recipient'] as const;
-const UPSTREAM_FLAGS = [
-  'upstream',
-  'upstream-user',
-  'upstream-password-file',
-  'upstream-trusted-ca-file',
-  'upstream-cert-file',
-  'upstream-key-file',
-] as const;
 const MEMBER_FLAGS = ['listen-metrics-urls', 'log-level', 'log-format', 'log-outputs'] as const;
 
 const INTERVAL_MS_MIN = 10;

@@ -61,16 +61,16 @@ const DEFAULTS = [
   ['data-dir', 'replica'],
 ] as const;
 
-const OWN_FLAGS = [
+/** The archiver has these too. */
+export const UPSTREAM_FLAGS = [
   'upstream',
-  'prefix',
-  'copy-history',
   'upstream-user',
   'upstream-password-file',
   'upstream-trusted-ca-file',
   'upstream-cert-file',
   'upstream-key-file',
 ] as const;
+const OWN_FLAGS = [...UPSTREAM_FLAGS, 'prefix', 'copy-history'] as const;
 type OwnFlag = (typeof OWN_FLAGS)[number];
 
 export interface ReplicaFlags {
