@@ -2,8 +2,8 @@
  * A line of the audit log: one JSON object, in printable ASCII. So no key or name can begin a line, or send a control
  * sequence to a terminal.
  *
- *     {"time":"…"  ,"user":"…","address":"…","agent":"…"  ,"method":"Put","keys":[…],"result":"ok","revision":7}
- *     once per ms  once per connection                    for each line
+ *     {"time":"…"  ,"user":"…","address":"…","agent":"…","method":"  Put","keys":[…],"result":"ok","revision":7}
+ *     once per ms  once per connection                               for each line
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -18,6 +18,11 @@ const TEXT_BYTES_MAX = 4096;
 /** Needs no escapes. */
 const PLAIN = /^[ !#-[\]-~]*$/;
 const isPlain = (text: string): boolean => text.length <= TEXT_BYTES_MAX && PLAIN.test(text);
+
+// Copying these is faster than writing them by character.
+const FIRST_ACCESS = bytesOf('","keys":[{"op":"');
+const KEY = bytesOf('","key":"');
+const OK_AT_REVISION = bytesOf(',"result":"ok","revision":');
 
 const DENIALS: readonly string[] = [
   ERRORS.permissionDenied.text,
@@ -44,7 +49,7 @@ export function isDenial({ code, message }: CallStatus): boolean {
 export const encodeTime = (wallMs: number): Bytes => bytesOf(`{"time":"${new Date(wallMs).toISOString()}"`);
 
 export function encodeCaller(user: string, address: string, agent: string): Bytes {
-  return bytesOf(`,"user":${quoted(user)},"address":${quoted(address)},"agent":${quoted(agent)}`);
+  return bytesOf(`,"user":${quoted(user)},"address":${quoted(address)},"agent":${quoted(agent)},"method":"`);
 }
 
 export interface AuditLine {
@@ -62,18 +67,18 @@ export function encodeLine(out: LineBuffer, { time, caller, method, subject, sta
   const { keys, details } = subject;
   out.bytes(time);
   out.bytes(caller);
-  out.text(',"method":"');
   out.text(method);
   for (let at = 0; at < keys.length; at++) {
-    out.text(at === 0 ? '","keys":[{"op":"' : '},{"op":"');
+    if (at === 0) out.bytes(FIRST_ACCESS);
+    else out.text('},{"op":"');
     encodeAccess(out, keys[at] as KeyAccess);
   }
   out.text(keys.length === 0 ? '"' : '}]');
   if (details !== undefined) out.text(detailFields(details));
   if (status.code !== Status.ok) out.text(errorFields(status));
-  else if (revision === 0) out.text(',"result":"ok"');
+  else if (revision <= 0) out.text(',"result":"ok"');
   else {
-    out.text(',"result":"ok","revision":');
+    out.bytes(OK_AT_REVISION);
     out.integer(revision);
   }
   out.text('}\n');
@@ -82,7 +87,7 @@ export function encodeLine(out: LineBuffer, { time, caller, method, subject, sta
 function encodeAccess(out: LineBuffer, { op, range: { key, end }, lease = 0n, isConditional }: KeyAccess): void {
   out.text(op);
   if (isPlain(key)) {
-    out.text('","key":"');
+    out.bytes(KEY);
     out.text(key);
     out.text('"');
   } else out.text(`"${bytesField('key', key)}`);
