@@ -17,13 +17,26 @@ test.skipIf(!hasTools('chromium'))(
       page.getByRole('table', { name }).getByRole('row').nth(1);
     await firstRow(usage, 'Largest prefixes').getByRole('link', { name: '/large/' }).waitFor();
 
+    // Another client is there first, and continues at a tenth of the flood's throughput.
+    const putSteady = async (): Promise<void> => {
+      const body = JSON.stringify({ key: btoa('/steady/1') });
+      const headers = { 'Content-Type': 'application/json', 'User-Agent': 'steady' };
+      await (await fetch(new URL('/v3/kv/put', members.url(0)), { method: 'POST', headers, body })).text();
+    };
+    for (let i = 0; i < 10; i++) await putSteady();
+
     const flood = new AbortController();
     const flooding = (async (): Promise<void> => {
-      for (let i = 0; !flood.signal.aborted; i++) await client.put(`/flood/${i % 50}`, 'x'.repeat(100));
+      for (let i = 0; !flood.signal.aborted; i++) {
+        await client.put(`/flood/${i % 50}`, 'x'.repeat(100));
+        if (i % 10 === 0) await putSteady();
+      }
     })();
     try {
       await firstRow(usage, 'Growing now').getByRole('link', { name: '/flood/' }).waitFor();
       await firstRow(clients, 'Busiest clients').getByRole('link', { name: '/flood/' }).waitFor();
+      await usage.getByRole('table', { name: 'Growing now' }).getByRole('link', { name: '/steady/' }).waitFor();
+      await clients.getByRole('table', { name: 'Busiest clients' }).getByRole('link', { name: '/steady/' }).waitFor();
     } finally {
       flood.abort();
       await flooding;
