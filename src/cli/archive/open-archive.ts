@@ -15,8 +15,18 @@ import type { ProgramIo } from '../command.ts';
 
 /** `identity` is the path of an age key file. */
 export async function archiveAt(location: string, identity: string | undefined, io: ProgramIo): Promise<Archive> {
-  const decrypt = identity === undefined ? undefined : await decryptWith(io.readFile(identity));
+  const decrypt = identity === undefined ? undefined : await decryptWith(readIdentity(identity, io));
   return await openArchive(openTarget(location, io), decrypt);
+}
+
+function readIdentity(path: string, io: ProgramIo): string {
+  // The error of a missing file would quote the key.
+  if (/AGE-SECRET-KEY-1\w{58}/i.test(path)) throw new Error('--identity is the path of a key file, not the key');
+  try {
+    return io.readFile(path);
+  } catch (cause) {
+    throw new Error(`--identity: ${messageOf(cause)}`, { cause });
+  }
 }
 
 /** The point in the flags --at-revision and --at-time, or --to-revision and --to-time. Throws ConfigError. */
