@@ -2,7 +2,7 @@
  * `watchraft archive` into a directory, and a restore from it. Both run as the bare command, without options for V8.
  *
  *     following    2,000 updates per second of 10 kB that do not compress, over 10,000 keys
- *     restoring    a base of --keys / 10 keys, then --keys changes of 100 bytes in revisions of ten
+ *     restoring    a base of --keys / 10 keys, then up to four times --keys changes of 100 bytes in revisions of ten
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -132,8 +132,8 @@ async function restoring({ keys: changes }: Stage, server: BenchServer): Promise
   return await withArchiver(server, async ({ client, directory, caughtUp }) => {
     const measured: Measured[] = [];
     let done = 0;
-    // The first restore shows whether memory grows with the archive.
-    for (const total of [keys, changes]) {
+    // The second restore shows whether memory grows with the archive.
+    for (const total of [changes, 4 * changes]) {
       await update(client, total - done);
       done = total;
       await caughtUp();
