@@ -7,7 +7,13 @@ import { ConfigError } from './flags/flag.ts';
 import { variableOf } from './flags/flag-table.ts';
 import type { Runtime } from './flags/help.ts';
 import { isSecure } from './flags/url.ts';
-import { ownVariableOf, readReplicaFlags, serverConfigOf, UPSTREAM_FLAGS, type UpstreamConfig } from './replica-config.ts';
+import {
+  ownVariableOf,
+  readReplicaFlags,
+  serverConfigOf,
+  UPSTREAM_FLAGS,
+  type UpstreamConfig,
+} from './replica-config.ts';
 
 export const ARCHIVE_USAGE = `Usage:
 

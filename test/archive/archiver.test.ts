@@ -274,6 +274,7 @@ test.each([
     ['--upstream=127.0.0.1:1', '--to=x', '--retention=7'],
     '--retention: "7" is not a duration of 10ms or more, like 7d',
   ],
+  [['--upstream=127.0.0.1:1', '--to=x', '--retention=1M'], '--retention: "1M" is not a duration'],
   [['--upstream=127.0.0.1:1', '--to=x', '--recipient='], '--recipient is empty'],
   [['--upstream=127.0.0.1:1', '--to=x', '--prefix=a'], 'unknown flag --prefix'],
 ])('%j is rejected', async (argv, message) => {

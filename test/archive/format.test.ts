@@ -13,8 +13,7 @@ import { join } from 'node:path';
 import { generateIdentity } from 'age-encryption';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { encodeDocument } from '../../src/archive/format/documents.ts';
-import { ArchiveFileError, contentOf, openEnvelope, seal } from '../../src/archive/format/envelope.ts';
-import { NO_CHANGES } from '../../src/archive/format/fingerprint.ts';
+import { ArchiveFileError, contentOf, NO_CHANGES, openEnvelope, seal } from '../../src/archive/format/envelope.ts';
 import { encryptTo } from '../../src/archive/index.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
 import { command, type Output, restoredState, type StoreState, statusOf } from './archiving.ts';
@@ -150,6 +149,10 @@ test('a missing or wrong key is named, and no message quotes a secret key', asyn
   const encrypted = join(TESTDATA, 'format-1-encrypted');
   const [other, keyFile] = [await generateIdentity(), join(directory, 'key.txt')];
   expect(await failedRestore(encrypted)).toContain('give the age key file with --identity');
+  expect(await failedRestore(encrypted, '--identity', keyFile)).toContain('--identity: ENOENT');
+  expect(await failedRestore(encrypted, '--identity', other)).toBe(
+    'Error: --identity is the path of a key file, not the key\n',
+  );
   writeFileSync(keyFile, other);
   expect(await failedRestore(encrypted, '--identity', keyFile)).toContain('cannot be decrypted with the keys in');
   writeFileSync(keyFile, other.slice(0, -1));

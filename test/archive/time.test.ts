@@ -59,5 +59,3 @@ test('durations may have days, weeks and words', () => {
   const spans = ['7d', '1w 12h', '1.5 hours', '1h30m', '250ms', '7', 'd'].map(parseSpan);
   expect(spans).toEqual([604_800_000, 648_000_000, 5_400_000, 5_400_000, 250, undefined, undefined]);
 });
-
-test('1M is no duration, because it may mean a month', () => expect(parseSpan('1M')).toBeUndefined());

@@ -13,9 +13,9 @@ import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
 import { type Bytes, equalBytes, messageOf } from '../../base/index.ts';
 import type { Decrypt, Encrypt } from './encryption.ts';
-import type { Fingerprint } from './fingerprint.ts';
 
 const CHECKSUM_BYTES = 32;
+const FINGERPRINT_DIGITS = 8;
 const LINE_FEED = 0x0a;
 const { Z_BEST_SPEED, Z_NO_COMPRESSION } = constants;
 /** A large file is compressed if evenly spaced samples of it shrink below this ratio. */
@@ -38,6 +38,29 @@ export class ArchiveFileError extends Error {
     this.file = file;
   }
 }
+
+/**
+ * A short hash of one revision. A cluster that was restored from a backup may reuse a revision number for other
+ * changes. The archiver detects this by comparing fingerprints, which it can do without decrypting its own files.
+ */
+export interface Fingerprint {
+  readonly all: string;
+  /** The hash without deletes, which a compaction at this very revision may remove. */
+  readonly puts: string;
+}
+
+export function fingerprintOf(
+  changes: Iterable<{ readonly isDelete: boolean; readonly keyValue: Bytes }>,
+): Fingerprint {
+  const [all, puts] = [createHash('sha256'), createHash('sha256')];
+  for (const { isDelete, keyValue } of changes) {
+    all.update(keyValue);
+    if (!isDelete) puts.update(keyValue);
+  }
+  return { all: all.digest('hex').slice(0, FINGERPRINT_DIGITS), puts: puts.digest('hex').slice(0, FINGERPRINT_DIGITS) };
+}
+
+export const NO_CHANGES: Fingerprint = fingerprintOf([]);
 
 export interface Header {
   /** The file's own name, so that a file that was copied over another one is noticed. */

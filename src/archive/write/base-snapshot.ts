@@ -20,7 +20,7 @@ import { Slices } from '../../scheduler/index.ts';
 import { BoltReader, decodeRevisionKey } from '../../snapshot/index.ts';
 import { CallError } from '../../wire/index.ts';
 import type { ArchivedChange } from '../format/changes.ts';
-import { fingerprintOf } from '../format/fingerprint.ts';
+import { fingerprintOf } from '../format/envelope.ts';
 import { ScratchFile } from '../scratch-file.ts';
 import type { Tip } from './follower.ts';
 import { abortable } from './waiting.ts';

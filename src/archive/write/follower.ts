@@ -8,8 +8,8 @@
 import { type Clock, STEP_BYTES } from '../../base/index.ts';
 import { CompactedUpstreamError, type Upstream, type UpstreamConnection, UpstreamWatch } from '../../replica/index.ts';
 import { type ArchivedChange, changeOf, type Revision } from '../format/changes.ts';
+import { type Fingerprint, fingerprintOf, NO_CHANGES } from '../format/envelope.ts';
 import type { Point } from '../format/file-name.ts';
-import { type Fingerprint, fingerprintOf, NO_CHANGES } from '../format/fingerprint.ts';
 import type { LeaseTtls } from './lease-ttls.ts';
 import { abortable } from './waiting.ts';
 

@@ -10,9 +10,8 @@ import { type Bytes, type Clock, present, type Timer } from '../../base/index.ts
 import { partsOf } from '../catalog.ts';
 import { encodedBytes, type Revision, writeRevision } from '../format/changes.ts';
 import type { Encrypt } from '../format/encryption.ts';
-import { seal } from '../format/envelope.ts';
+import { fingerprintOf, seal } from '../format/envelope.ts';
 import { nameOf } from '../format/file-name.ts';
-import { fingerprintOf } from '../format/fingerprint.ts';
 import type { BaseSnapshot } from './base-snapshot.ts';
 import type { Tip } from './follower.ts';
 import type { Condition } from './waiting.ts';

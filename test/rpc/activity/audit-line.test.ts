@@ -9,7 +9,9 @@ const escaped = (c: string): string => `\\u${c.charCodeAt(0).toString(16).padSta
 
 test('a line is what JSON.stringify writes, in ASCII, whatever its keys and its revision', () => {
   const buffer = new LineBuffer();
-  const text = fc.string({ unit: fc.constantFrom('a', '/', ' ', '~', '"', '\\', '\n', '\0', '\x7f', 'é', '\u2028', '😀') });
+  const text = fc.string({
+    unit: fc.constantFrom('a', '/', ' ', '~', '"', '\\', '\n', '\0', '\x7f', 'é', '\u2028', '😀'),
+  });
   const nearPowerOfTen = fc.tuple(fc.nat(15), fc.nat(1)).map(([power, less]) => 10 ** power - less);
   const revisions = fc.oneof(fc.maxSafeNat(), nearPowerOfTen);
   fc.assert(
