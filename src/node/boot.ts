@@ -124,7 +124,10 @@ export async function boot(options: BootOptions): Promise<BootedNode> {
     node = running;
     diskFailures.attach(node);
     savedIndex.check((error) => running.storeFailed(error));
-    const { reports, ...tasks } = startTasks({ node, state, transport, exclusions }, options);
+    const { reports, ...tasks } = startTasks(
+      { node, state, transport, exclusions, isFromSnapshot: directory.isFromSnapshot },
+      options,
+    );
     handlers = tasks.handlers;
     const stop = (how: StopOptions = {}): Promise<void> => {
       tasks.stop();
@@ -145,6 +148,7 @@ interface Running {
   readonly state: AppliedState;
   readonly transport: PeerTransport;
   readonly exclusions: Exclusions;
+  readonly isFromSnapshot: boolean;
 }
 
 /** Starts what a running member does with the others besides Raft: reports, comparisons of stores, and repairs. */

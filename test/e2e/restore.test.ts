@@ -6,7 +6,7 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { LocalCluster } from '../../cluster/local/index.ts';
+import type { LocalCluster, Member } from '../../cluster/local/index.ts';
 import { commandOf, ServerProcess } from '../../cluster/process/index.ts';
 import { present } from '../../src/base/index.ts';
 import { type Client, connect } from '../../src/client/index.ts';
@@ -14,7 +14,7 @@ import { takePorts } from '../support/ports.ts';
 import { runProgram, type Said } from '../support/run-program.ts';
 import { hasEtcd, running, watchraft } from '../support/servers.ts';
 import { makeTemporaryDirectory, removeDirectory } from '../support/temporary-directory.ts';
-import { startCluster } from '../support/test-cluster.ts';
+import { QUICK_ELECTIONS, startCluster } from '../support/test-cluster.ts';
 
 const FIRST_PORT = takePorts();
 const SOURCE_PORT = takePorts();
@@ -146,6 +146,33 @@ test.skipIf(!hasEtcd())('corrupt files, used directories and wrong arguments are
   expect((await run('status')).code).toBe(128);
   expect((await run('restore', file, '--bump-revision=5')).stderr).toContain('go together');
   expect((await run('status', join(directory, 'none'))).stderr).toContain('no such file');
+});
+
+test.skipIf(!hasEtcd())('with --auto-rejoin, empty members do not start a cluster beside a restored one', async () => {
+  const root = join(directory, 'partly');
+  await mkdir(root);
+  const flags = [...QUICK_ELECTIONS, '--auto-rejoin'];
+  await using cluster = await startCluster({ directory: root, firstPort: FIRST_PORT, flags });
+  const [one, two, three] = [cluster.member('n1'), cluster.member('n2'), cluster.member('n3')];
+  const restoreAndStart = async (member: Member, number: number): Promise<void> => {
+    expect((await restore(root, number, '--initial-cluster-token=etcd-cluster')).code).toBe(0);
+    await member.start();
+  };
+  await Promise.all(cluster.members.map((member) => member.kill()));
+  await Promise.all(cluster.members.map(({ dataDir }) => rm(dataDir, { recursive: true })));
+  await restoreAndStart(one, 1);
+  const before = (await readFile(three.logFile, 'utf8')).length;
+  const newLog = async (): Promise<string> => (await readFile(three.logFile, 'utf8')).slice(before);
+  await Promise.all([two.start(), three.start()]);
+  await expect.poll(newLog).toMatch(/1 with data, 1 without|ready to serve/);
+  expect(await newLog()).not.toContain('ready to serve');
+
+  // Two restored members are a majority, and give the third their data.
+  await two.stop();
+  await restoreAndStart(two, 2);
+  await expect.poll(newLog).toContain('ready to serve');
+  await using client = connect({ endpoints: [`127.0.0.1:${three.addresses.clientPort}`] });
+  expect((await client.get('key-3')).count).toBe(1);
 });
 
 test('with --force-new-cluster a surviving member continues alone, and others can join', async () => {

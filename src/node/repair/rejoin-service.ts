@@ -24,6 +24,8 @@ export interface RejoinServiceOptions {
   readonly transport: PeerTransport;
   /** --auto-rejoin. Without it a leader still names the id of a member that was added and has not started. */
   readonly isEnabled: boolean;
+  /** A restored member also begins at entry 1 of the first term, but it has data. */
+  readonly isFromSnapshot: boolean;
   readonly electionMs: number;
 }
 
@@ -62,13 +64,13 @@ async function replace({ loss }: RejoinRequest, { old, replacement }: Replace, n
 }
 
 function viewOf(options: RejoinServiceOptions, isConfirmedLeader: boolean): ClusterView {
-  const { clock, electionMs, exclusions, isEnabled, node, transport } = options;
+  const { clock, electionMs, exclusions, isEnabled, isFromSnapshot, node, transport } = options;
   const { configuration, lastIndex, term } = node.log.status();
   return {
     self: node.memberId,
     isEnabled,
     isConfirmedLeader,
-    isBlank: term === BOOTSTRAP_TERM && lastIndex === EMPTY_LOG_INDEX_MAX,
+    isBlank: !isFromSnapshot && term === BOOTSTRAP_TERM && lastIndex === EMPTY_LOG_INDEX_MAX,
     // A leader goes by what is committed. The first of two voters may not have applied the addition of the second.
     members: isConfirmedLeader ? node.members() : node.peers.members(),
     voters: configuration.voters.map(memberIdOf),

@@ -69,6 +69,8 @@ export interface DataDirectory extends RecoveredWal {
    * vote are valid. wal.resetTo must be called before anything else.
    */
   readonly installedAhead: boolean;
+  /** The store that was opened came with a snapshot: from another member, or by a restore. */
+  readonly isFromSnapshot: boolean;
   /**
    * Writes a state beside the store and opens it: a snapshot from another member, or from a file. Rejects with
    * SnapshotRejectedError, or with an error of `fill` or of the disk, and leaves nothing behind then.
@@ -111,6 +113,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
       backend,
       indexFile,
       ...log,
+      isFromSnapshot: store.installed !== undefined,
       paths: { 'write-ahead log': walPath, store: path },
       stage: (fill) => store.stage(fill),
       removeReplaced: () => store.removeOthers(),
