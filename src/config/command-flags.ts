@@ -74,9 +74,14 @@ export function connectionOf(
 ): TransportOptions {
   const setting = (name: ConnectionFlag): string | undefined =>
     flags.all(name).at(-1) ?? (environment[`ETCDCTL_${name.toUpperCase()}`] || undefined);
-  const [ca, cert, key] = (['cacert', 'cert', 'key'] as const).map(setting).map((path) => path && readFile(path));
+  const text = (name: ConnectionFlag): string | undefined => {
+    const given = setting(name);
+    return given && unquoted(given);
+  };
+  const [ca, cert, key] = (['cacert', 'cert', 'key'] as const).map(text).map((path) => path && readFile(path));
   return {
-    endpoints: [setting('endpoints') ?? '127.0.0.1:2379'],
+    endpoints: [text('endpoints') ?? '127.0.0.1:2379'],
+    // A password is taken exactly as it is given.
     credentials: credentialsOf(setting('user'), setting('password')),
     tls: (ca ?? cert ?? key) === undefined ? undefined : { ca, cert, key },
   };
@@ -84,7 +89,7 @@ export function connectionOf(
 
 function credentialsOf(user: string | undefined, password: string | undefined): TransportOptions['credentials'] {
   if (user === undefined) return undefined;
-  if (password !== undefined) return { name: user, password };
+  if (password !== undefined) return { name: unquoted(user), password };
   const inline = splitUser(user);
   if (inline === undefined) throw new ConfigError('--user needs a password, after a colon or in --password');
   return inline;

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { type Key, keyOf, LOG_LEVELS, type LogLevel } from '../base/index.ts';
 import type { LoggerOptions, LogRotation } from '../ops/index.ts';
 import { ConfigError } from './flags/flag.ts';
+import { booleanOf } from './flags/flag-value.ts';
 import type { Settings } from './flags/settings.ts';
 
 export interface AuditConfig {
@@ -72,12 +73,13 @@ function rotationIn(settings: Settings, flag: string): LogRotation {
     if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value;
     throw new ConfigError(`--${flag}: ${name} is a whole number, not ${JSON.stringify(value)}`);
   };
+  const isOn = (name: string): boolean => booleanOf(String(given[name])) === true;
   return {
     bytesMax: (count('maxsize') || MEGABYTES_DEFAULT) * MEGABYTE,
     daysMax: count('maxage'),
     filesMax: count('maxbackups'),
-    isCompressed: given['compress'] === true,
-    isLocalTime: given['localtime'] === true,
+    isCompressed: isOn('compress'),
+    isLocalTime: isOn('localtime'),
   };
 }
 

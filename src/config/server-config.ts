@@ -6,7 +6,7 @@ import type { WireKind } from '../wire/index.ts';
 import { type AuthConfig, authConfig, authNotes } from './auth-config.ts';
 import { type DiscoveryConfig, discoveryConfig } from './discovery-config.ts';
 import { ConfigError, type Note } from './flags/flag.ts';
-import { durationOf } from './flags/flag-value.ts';
+import { durationOf, wholeNumber } from './flags/flag-value.ts';
 import type { Settings } from './flags/settings.ts';
 import { type MemberUrl, parseUrl, partsOf, ValueError } from './flags/url.ts';
 import { type AuditConfig, auditConfig, logConfig } from './log-config.ts';
@@ -393,7 +393,8 @@ function repairConfig(settings: Settings): RepairSettings {
 }
 
 function minHistoryOf(text: string): RepairSettings['minHistory'] {
-  if (/^\d+$/.test(text)) return { revisions: Number(text) };
+  const revisions = /^\d+$/.test(text) ? Number(text) : wholeNumber(text);
+  if (revisions !== undefined) return { revisions };
   const ms = durationOf(text);
   if (ms === undefined || ms < 0) {
     throw new ConfigError(

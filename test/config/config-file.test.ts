@@ -178,6 +178,21 @@ test('options in JSON may be YAML', () => {
   expect(rotation).toMatchObject({ bytesMax: 5 * 1024 * 1024, isCompressed: true });
 });
 
+test.each([
+  ['yes', true],
+  ['"true"', true],
+  ['no', false],
+])('a switch among options in JSON may be written as %s', (value, isOn) => {
+  const text = `audit-log: /a\naudit-log-rotation-config-json: { compress: ${value}, localtime: ${value} }`;
+  const { audit } = serve(['--config-file=c.yml'], fromFile(text)).config;
+  expect(audit?.rotation).toMatchObject({ isCompressed: isOn, isLocalTime: isOn });
+});
+
+test('a number of revisions may have an exponent, as Helm writes it', () => {
+  const { repair } = serve(['--config-file=c.yml'], fromFile('auto-recover-space-min-history: 1e+06')).config;
+  expect(repair.minHistory).toEqual({ revisions: 1_000_000 });
+});
+
 test('a misspelled key is reported with the flag that was meant, and so is a duration that lacks its unit', () => {
   const text = 'dataDir: /d\nnmae: n1\nwarning-apply-duration: 5000\ngrpc-keepalive-interval: 0';
   expect(serve(['--config-file=c.yml'], fromFile(text)).notes.slice(1)).toEqual([

@@ -60,6 +60,7 @@ test.each<[FlagForm, string, number]>([
   ['milliseconds', '100', 100],
   ['seconds', '5m', 300],
   ['bytes', '8GiB', 8_589_934_592],
+  ['bytes', '0.3GiB', 322_122_547],
   ['bytes', '1.5 MiB', 1_572_864],
   ['bytes', '512Ki', 524_288],
 ])('%s may be written as %s', (form, text, value) => {

@@ -12,6 +12,8 @@ const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
   ...['0', 'f', 'false', 'n', 'no', 'off', 'disabled'].map((text) => [text, false] as const),
 ]);
 
+export const booleanOf = (text: string): boolean | undefined => BOOLEANS.get(text.toLowerCase());
+
 /** The lowest and the highest value. */
 const LIMITS = {
   integer: [-(2n ** 63n), 2n ** 63n - 1n],
@@ -34,7 +36,7 @@ export function parseValue(flag: Pick<Flag, 'type' | 'choices' | 'form'>, text: 
     case 'urls':
       return parseUrls(text);
     case 'boolean':
-      return known(BOOLEANS.get(text.toLowerCase()), 'true or false');
+      return known(booleanOf(text), 'true or false');
     case 'duration':
       return known(durationOf(text), 'a duration such as 100ms or 1h30m');
     case 'integer':
@@ -120,7 +122,7 @@ const UNITS = 'kmgt';
 /** 'GB' is not accepted, because it may mean 1000^3 or 1024^3. */
 export function bytesOf(text: string): number | undefined {
   const { amount, unit = '', binary } = SIZE.exec(text)?.groups ?? {};
-  return binary ? Number(amount) * 1024 ** (UNITS.indexOf(unit.toLowerCase()) + 1) : undefined;
+  return binary ? Math.floor(Number(amount) * 1024 ** (UNITS.indexOf(unit.toLowerCase()) + 1)) : undefined;
 }
 
 /** What to write instead of 8GB. */
