@@ -73,7 +73,8 @@ export class FullCopy {
         cursor.advance(page);
         await this.#storePage(page.kvs);
         await this.#storeRevisions(watch.hasNext ? Math.max(watch.newest, this.#stored + 1) : 0);
-        if (clock.now() < restsUntil) await pause(clock, restsUntil - clock.now());
+        const restMs = restsUntil - clock.now();
+        if (restMs > 0) await pause(clock, restMs);
       }
     }
     await this.#storeRevisions(Math.max(this.#base, (await upstream.now()).revision));
