@@ -10,8 +10,10 @@ const MIB = 1024 * 1024;
 const TABLE_MIB = 256;
 const ROWS_PER_MIB = 64;
 
-// Node 20 cannot free a value at once.
-test.runIf('transfer' in ArrayBuffer.prototype)('a scan keeps no copy of the rows that it has passed', async () => {
+/** Node 20 cannot free a value at once. */
+const hasTransfer = (): boolean => 'transfer' in ArrayBuffer.prototype;
+
+test.skipIf(!hasTransfer())('a scan keeps no copy of the rows that it has passed', async () => {
   const directory = await makeTemporaryDirectory();
   const table = await LevelDatabase.open(directory);
   onTestFinished(async () => {
