@@ -40,11 +40,7 @@ export class LineBuffer {
     let digits = 1;
     for (let limit = 10; limit <= value; limit *= 10) digits++;
     const from = this.#extend(digits);
-    for (let rest = value; digits > 0; ) {
-      const tens = Math.floor(rest / 10);
-      this.#buffer[from + --digits] = ZERO + (rest - 10 * tens);
-      rest = tens;
-    }
+    for (let rest = value; digits > 0; rest = Math.floor(rest / 10)) this.#buffer[from + --digits] = ZERO + (rest % 10);
   }
 
   /** Returns the offset of the new bytes. */

@@ -24,7 +24,7 @@ const SAMPLES = 4;
 const SAMPLE_BYTES = 32 * 1024;
 /**
  * With zlib's default of 16 kB, a large file would take hundreds of round trips to the thread pool. With the largest
- * size for all, thousands of small files would cause a full garbage collection for every few hundred.
+ * size for all, thousands of small files would leave gigabytes of garbage.
  */
 const chunkSizeFor = ({ length }: Bytes): number => Math.min(1024 + 4 * length, 256 * 1024);
 
