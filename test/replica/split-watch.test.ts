@@ -229,6 +229,22 @@ test.each<[string, pb.IWatchResponse[]]>([
   expect(await received()).toEqual([`7 ${how}`, '7 created']);
 });
 
+test('an automatic id is not used again, so a late cancel request ends no other watcher', async () => {
+  const { create, send, respond, put, received } = await setup();
+  create('local', { start_revision: 2 });
+  await received();
+  respond({ created: true });
+  respond({ canceled: true, compact_revision: 4 });
+  create('other');
+  create('local');
+  send({ cancel_request: { watch_id: 1 } });
+  put('local');
+  expect(await received()).toEqual(['1 compacted', '2 created', '3 created', '1 canceled', '3 events 6']);
+  create('local', { watch_id: 4 });
+  create('local');
+  expect(await received()).toEqual(['4 created', '5 created']);
+});
+
 test('the stream ends with the upstream call, so that the client resumes', async () => {
   const { client, endUpstream } = await mixed();
   endUpstream();

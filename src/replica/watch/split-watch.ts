@@ -3,7 +3,7 @@
  * lacks: keys outside of --prefix, or revisions up to the copy's base. Those are forwarded (forwarded-watchers.ts).
  *
  * Every request goes to the local service. For a forwarded watcher it gets a placeholder, which filters out all events.
- * So the local service alone assigns ids, checks permissions, and responds to creates and cancels in order.
+ * So the local service alone keeps the ids, checks permissions, and responds to creates and cancels in order.
  *
  * There may be a million of these. One without forwarded watchers passes events through without decoding them.
  */
@@ -23,6 +23,8 @@ import { NestedCall, RequestSource } from './nested-call.ts';
 import { beginsWithEvents, changedCreate } from './watch-messages.ts';
 
 const PLACEHOLDER = { start_revision: 0, progress_notify: false, filters: ['NOPUT', 'NODELETE'] };
+/** Automatic ids never get this far, so they need not skip a client's ids above it. */
+const ASSIGNED_ID_MAX = 2 ** 48;
 
 export class SplitWatch extends RequestSource implements DuplexStream, ClientStream {
   readonly options: SplitWatchOptions;
@@ -34,6 +36,8 @@ export class SplitWatch extends RequestSource implements DuplexStream, ClientStr
   /** Create requests that the local service was sent, and has responded to. */
   #creates = 0;
   #created = 0;
+  /** The highest id so far, if automatic ids are assigned here; else 0. */
+  #lastId = 0;
   #forwarded: ForwardedWatchers | undefined;
   #onWritable: (() => void) | undefined;
 
@@ -132,14 +136,26 @@ export class SplitWatch extends RequestSource implements DuplexStream, ClientStr
     const { keys, state } = this.options;
     // An empty key stands for the smallest one, as in the watch service.
     const range = rangeOf(key || '\0', rangeEnd);
-    if (startRevision < 0 || (keys.holds(range) && !state.lacksEventsFrom(startRevision))) {
-      this.createLocally(message);
+    const isLocal = startRevision < 0 || (keys.holds(range) && !state.lacksEventsFrom(startRevision));
+    const id = this.#assignId(watchId, isLocal);
+    if (isLocal) {
+      this.createLocally(id === undefined ? message : changedCreate(message, id));
       return;
     }
-    // A watcher with id 0 cannot move to the copy later: a request for that id gets an automatic one.
-    const id = watchId === 0 && this.#creates === 0 ? { watch_id: 1 } : {};
     this.#forwarded ??= new ForwardedWatchers(this);
     this.#forwarded.add(this.#creates + 1, { request: message, range, startRevision });
     this.createLocally(changedCreate(message, { ...PLACEHOLDER, ...id }));
+  }
+
+  /**
+   * A watcher with id 0 cannot move to the copy: a request for that id gets an automatic one. So if a stream begins
+   * with a forwarded watcher, its automatic ids are assigned here, from 1 on. All of them are, or the local service
+   * would use 1 again, and a late cancel request for its first watcher would end the second.
+   */
+  #assignId(requested: number, isLocal: boolean): { readonly watch_id: number } | undefined {
+    if (this.#lastId === 0 && (isLocal || requested !== 0 || this.#creates > 0)) return undefined;
+    if (requested === 0) return { watch_id: ++this.#lastId };
+    if (requested < ASSIGNED_ID_MAX) this.#lastId = Math.max(this.#lastId, requested);
+    return undefined;
   }
 }
