@@ -15,6 +15,19 @@ export class EntriesLostError extends Error {
   }
 }
 
+/** Every leader has the entries that are committed here, unless it has another history. */
+class ForeignLogError extends Error {
+  override readonly name = 'ForeignLogError';
+
+  constructor(leader: string, index: number) {
+    super(
+      `the leader ${leader} has another entry ${index} than the one that this member has committed, so their data is ` +
+        'not of one cluster. After a restore, every member must start from the same snapshot',
+    );
+  }
+}
+
+/** Throws ForeignLogError. */
 export function onAppendEntries(state: RaftState, message: MessageOf<'appendEntries'>): void {
   const { log } = state;
   const { from, prevIndex, prevTerm, entries, quiet } = message;
@@ -25,6 +38,7 @@ export function onAppendEntries(state: RaftState, message: MessageOf<'appendEntr
     return;
   }
   if (log.termAt(prevIndex) !== prevTerm) {
+    if (prevIndex === log.commit) throw new ForeignLogError(from, prevIndex);
     const agreeIndex = log.agreeingIndex(prevIndex, prevTerm);
     const agreeTerm = log.termAt(agreeIndex) ?? 0;
     state.send(from, { kind: 'appendEntriesRejected', prevIndex, agreeIndex, agreeTerm });

@@ -13,7 +13,7 @@ export { BoltCorruptError, BoltReader, type BoltRow, type BoltSource } from './e
 export { BoltWriter } from './etcd/bolt-writer.ts';
 export * from './etcd/etcd-buckets.ts';
 export { type SavedSnapshot, saveForEtcd } from './etcd/etcd-export.ts';
-export { EtcdImport } from './etcd/etcd-import.ts';
+export { EtcdImport, RESTORED_POSITION } from './etcd/etcd-import.ts';
 export { summarizeEtcd } from './etcd/etcd-summary.ts';
 export { fromPeerSnapshot, summarizePeerSnapshot } from './peer/peer-reader.ts';
 export { encodePeerSnapshot } from './peer/peer-writer.ts';

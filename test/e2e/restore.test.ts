@@ -5,8 +5,8 @@
 
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { LocalCluster, Member } from '../../cluster/local/index.ts';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { LocalCluster } from '../../cluster/local/index.ts';
 import { commandOf, ServerProcess } from '../../cluster/process/index.ts';
 import { present } from '../../src/base/index.ts';
 import { type Client, connect } from '../../src/client/index.ts';
@@ -154,13 +154,8 @@ test.skipIf(!hasEtcd())('with --auto-rejoin, empty members do not start a cluste
   const flags = [...QUICK_ELECTIONS, '--auto-rejoin'];
   await using cluster = await startCluster({ directory: root, firstPort: FIRST_PORT, flags });
   const [one, two, three] = [cluster.member('n1'), cluster.member('n2'), cluster.member('n3')];
-  const restoreAndStart = async (member: Member, number: number): Promise<void> => {
-    expect((await restore(root, number, '--initial-cluster-token=etcd-cluster')).code).toBe(0);
-    await member.start();
-  };
-  await Promise.all(cluster.members.map((member) => member.kill()));
-  await Promise.all(cluster.members.map(({ dataDir }) => rm(dataDir, { recursive: true })));
-  await restoreAndStart(one, 1);
+  await restorePartly(cluster, root, 1);
+  await one.start();
   const before = (await readFile(three.logFile, 'utf8')).length;
   const newLog = async (): Promise<string> => (await readFile(three.logFile, 'utf8')).slice(before);
   await Promise.all([two.start(), three.start()]);
@@ -169,10 +164,43 @@ test.skipIf(!hasEtcd())('with --auto-rejoin, empty members do not start a cluste
 
   // Two restored members are a majority, and give the third their data.
   await two.stop();
-  await restoreAndStart(two, 2);
+  expect((await restore(root, 2, '--initial-cluster-token=etcd-cluster')).code).toBe(0);
+  await two.start();
   await expect.poll(newLog).toContain('ready to serve');
   await using client = connect({ endpoints: [`127.0.0.1:${three.addresses.clientPort}`] });
   expect((await client.get('key-3')).count).toBe(1);
+});
+
+/** Stops the cluster, restores its first members and empties the others. */
+async function restorePartly(cluster: LocalCluster, root: string, restored: number): Promise<void> {
+  await Promise.all(cluster.members.map((member) => member.kill()));
+  await Promise.all(cluster.members.map(({ dataDir }) => rm(dataDir, { recursive: true })));
+  for (let number = 1; number <= restored; number++) {
+    expect((await restore(root, number, '--initial-cluster-token=etcd-cluster')).code).toBe(0);
+  }
+}
+
+test.skipIf(!hasEtcd())('a member that is left out of a restore gets the data from the others', async () => {
+  const root = join(directory, 'left-out');
+  await mkdir(root);
+  await using cluster = await startCluster({ directory: root, firstPort: FIRST_PORT });
+  await restorePartly(cluster, root, 2);
+  await Promise.all(cluster.members.map((member) => member.start()));
+  await using client = connect({ endpoints: [`127.0.0.1:${cluster.member('n3').addresses.clientPort}`] });
+  expect(await vi.waitFor(() => client.get('key-3'), 120_000)).toMatchObject({ count: 1 });
+});
+
+test.skipIf(!hasEtcd())('a restored member exits if the others have started an empty cluster', async () => {
+  const root = join(directory, 'alone');
+  await mkdir(root);
+  await using cluster = await startCluster({ directory: root, firstPort: FIRST_PORT });
+  await restorePartly(cluster, root, 1);
+  const [restored, ...empty] = [cluster.member('n1'), cluster.member('n2'), cluster.member('n3')];
+  await Promise.all(empty.map((member) => member.start()));
+  await using client = connect({ endpoints: empty.map(({ addresses }) => `127.0.0.1:${addresses.clientPort}`) });
+  await vi.waitFor(() => client.put('key', 'value'), 120_000);
+  await restored.start();
+  await expect.poll(() => readFile(restored.logFile, 'utf8')).toContain('their data is not of one cluster');
 });
 
 test('with --force-new-cluster a surviving member continues alone, and others can join', async () => {

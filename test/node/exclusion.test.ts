@@ -8,7 +8,7 @@ import type { FailpointName } from '../../src/base/index.ts';
 import { encodeInternalRequest, encodeMemberAttributes, encodeMessage } from '../../src/codec/index.ts';
 import { etcdserverpb as pb } from '../../src/gen/etcd.js';
 import { type ClusterMember, Membership } from '../../src/machine/index.ts';
-import { Exclusions } from '../../src/node/membership/exclusion.ts';
+import { Exclusions, isEmptyLog } from '../../src/node/membership/exclusion.ts';
 import type { Entry } from '../../src/raft/index.ts';
 import { MemoryCluster, type MemoryMember } from '../support/memory-cluster.ts';
 
@@ -153,13 +153,13 @@ function entry(name: string): Entry {
 
 test('a member is known to have had a log by its published name, applied or not, and by what it has acknowledged to the leader', () => {
   const membership = new Membership({ members: [MEMBER], removed: [] });
-  let acknowledged = 1;
+  let acknowledged = 2;
   const exclusions = new Exclusions(
     () => membership,
     () => acknowledged,
   );
   expect(exclusions.why(3n, true)).toBeUndefined();
-  acknowledged = 2;
+  acknowledged = 3;
   expect(exclusions.why(3n, true)).toBe('dataLost');
   acknowledged = 0;
   exclusions.logged([entry('n3')]);
@@ -167,4 +167,14 @@ test('a member is known to have had a log by its published name, applied or not,
   expect(exclusions.named(membership.list())).toEqual([{ ...MEMBER, name: 'n3' }]);
   membership.change({ proposal: 0, added: [], removed: [3n] });
   expect(exclusions.why(3n, false)).toBe('removed');
+});
+
+test('a log is empty until it has something from a leader', () => {
+  const [nothing, restored] = [
+    { index: 0, term: 0 },
+    { index: 2, term: 1 },
+  ];
+  expect([0, 1, 2].map((lastIndex) => isEmptyLog(lastIndex, nothing))).toEqual([true, true, false]);
+  expect([0, 2, 3].map((lastIndex) => isEmptyLog(lastIndex, restored))).toEqual([true, true, false]);
+  expect(isEmptyLog(0, { index: 2, term: 2 })).toBe(false);
 });

@@ -19,11 +19,18 @@
 import { decodeInternalRequest, decodeMemberAttributes, isMembersRequest, raftId } from '../../codec/index.ts';
 import type { ClusterMember, Membership } from '../../machine/index.ts';
 import type { Exclusion } from '../../peer/index.ts';
-import type { Entry } from '../../raft/index.ts';
+import type { Entry, Position } from '../../raft/index.ts';
+import { RESTORED_POSITION } from '../../snapshot/index.ts';
 import type { NodeIdentity } from '../node-parts.ts';
 
-/** A log that ends here counts as empty: each first member of a cluster writes entry 1 itself. */
-export const EMPTY_LOG_INDEX_MAX = 1;
+/** Each first member of a cluster writes this entry itself. */
+export const BOOTSTRAP_POSITION: Position = { index: 1, term: 1 };
+
+/** Whether a member has nothing from a leader: only what it has from its first start, or from a restore. */
+export function isEmptyLog(lastIndex: number, applied: Position): boolean {
+  const isRestored = applied.index === RESTORED_POSITION.index && applied.term === RESTORED_POSITION.term;
+  return Math.max(lastIndex, applied.index) <= (isRestored ? RESTORED_POSITION : BOOTSTRAP_POSITION).index;
+}
 
 /** The cluster has removed this member. Its id is never used again. */
 export class MemberRemovedError extends Error {
@@ -87,7 +94,7 @@ export class Exclusions {
 
   /** Whether this member knows that the other one has had a log. */
   hasHadLog(id: bigint): boolean {
-    return this.#nameOf(id) !== '' || this.#acknowledged(id) > EMPTY_LOG_INDEX_MAX;
+    return this.#nameOf(id) !== '' || this.#acknowledged(id) > RESTORED_POSITION.index;
   }
 
   /** The members, with names from publish entries that are not applied yet. */

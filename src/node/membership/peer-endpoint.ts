@@ -17,7 +17,7 @@ import type { StoreComparison } from '../maintenance/store-comparison.ts';
 import { snapshotForPeer } from '../maintenance/take-snapshot.ts';
 import type { Node } from '../node.ts';
 import type { NodeIdentity } from '../node-parts.ts';
-import { DataLostError, EMPTY_LOG_INDEX_MAX, type Exclusions, MemberRemovedError } from './exclusion.ts';
+import { DataLostError, type Exclusions, isEmptyLog, MemberRemovedError } from './exclusion.ts';
 import { reportOf } from './member-reports.ts';
 
 /** What the network needs of the member. */
@@ -50,7 +50,7 @@ export interface PeerEndpointParts {
 export function peerEndpoint(parts: PeerEndpointParts): PeerEndpoint {
   const { identity, fatal, metadata, wal, state, exclusions, node, handlers, transport } = parts;
   // A snapshot is in the store first, and then in the log: the next start would take it from there (installedAhead).
-  const hasEmptyLog = (): boolean => Math.max(wal.lastIndex, state.backend.applied.index) <= EMPTY_LOG_INDEX_MAX;
+  const hasEmptyLog = (): boolean => isEmptyLog(wal.lastIndex, state.backend.applied);
   // A member with an empty log ignores peers that ignore it: they know that it once had a log.
   const listensTo = (peer: string): boolean => !hasEmptyLog() || transport()?.isConnected(peer) === true;
   const starting = (): Error => new Error('the member is starting');

@@ -3,12 +3,9 @@
 import { type Clock, RequestError } from '../../base/index.ts';
 import { memberIdOf, type RejoinRequest, type RejoinVerdict, raftId } from '../../codec/index.ts';
 import type { PeerTransport } from '../../peer/index.ts';
-import { EMPTY_LOG_INDEX_MAX, type Exclusions } from '../membership/exclusion.ts';
+import { BOOTSTRAP_POSITION, type Exclusions } from '../membership/exclusion.ts';
 import type { Node } from '../node.ts';
 import { type ClusterView, judge, type Replace } from './rejoin-rules.ts';
-
-/** The term of a cluster's first entry. Every election has a higher one. */
-const BOOTSTRAP_TERM = 1;
 
 const LOSSES: Readonly<Record<RejoinRequest['loss'], string>> = {
   empty: 'its data directory is empty',
@@ -24,7 +21,7 @@ export interface RejoinServiceOptions {
   readonly transport: PeerTransport;
   /** --auto-rejoin. Without it a leader still names the id of a member that was added and has not started. */
   readonly isEnabled: boolean;
-  /** A restored member also begins at entry 1 of the first term, but it has data. */
+  /** A member that 0.2.0 has restored also begins at entry 1 of term 1, but it has data. */
   readonly isFromSnapshot: boolean;
   readonly electionMs: number;
 }
@@ -70,7 +67,7 @@ function viewOf(options: RejoinServiceOptions, isConfirmedLeader: boolean): Clus
     self: node.memberId,
     isEnabled,
     isConfirmedLeader,
-    isBlank: !isFromSnapshot && term === BOOTSTRAP_TERM && lastIndex === EMPTY_LOG_INDEX_MAX,
+    isBlank: !isFromSnapshot && term === BOOTSTRAP_POSITION.term && lastIndex === BOOTSTRAP_POSITION.index,
     // A leader goes by what is committed. The first of two voters may not have applied the addition of the second.
     members: isConfirmedLeader ? node.members() : node.peers.members(),
     voters: configuration.voters.map(memberIdOf),

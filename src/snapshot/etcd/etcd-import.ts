@@ -23,6 +23,7 @@ import { ProtocolError } from '../../codec/index.ts';
 import { LEASE_TTL_SECONDS_MAX } from '../../lease/index.ts';
 import { ALARMS_STATE, Alarms, encodeLease, LEASE_ITEMS, leaseName } from '../../machine/index.ts';
 import { BEGINNING_KEY, decodeKeyValue, encodeKeyValue, IndexedFields } from '../../mvcc/index.ts';
+import type { Position } from '../../raft/index.ts';
 import { type FilledStore, type RecordPosition, type RecordSink, SnapshotCorruptError } from '../../storage/index.ts';
 import type { BoltReader, BoltRow, TakeBoltRow } from './bolt-reader.ts';
 import {
@@ -41,8 +42,12 @@ export class NoEtcdSnapshotError extends Error {
   override readonly name = 'NoEtcdSnapshotError';
 }
 
-/** The members of a restored cluster all begin with the state after this entry. Their logs begin behind it. */
-const APPLIED = { index: 1, term: 1 };
+/**
+ * The members of a restored cluster all begin with the state after this entry. No other cluster has it: a first member
+ * writes entry 1 of term 1, and a leader's term is at least 2. So the log of a member that was left out of the restore
+ * does not match, and the leader sends it a snapshot.
+ */
+export const RESTORED_POSITION: Position = { index: 2, term: 1 };
 
 interface Compacted {
   readonly scheduled: number;
@@ -97,7 +102,7 @@ export class EtcdImport {
     }
     const currentRevision = Math.max(this.#last.main, scheduled);
     return {
-      applied: APPLIED,
+      applied: RESTORED_POSITION,
       mark: { currentRevision, compactRevision: scheduled, finishedCompactRevision: finished },
     };
   }
