@@ -14,6 +14,8 @@ import type { BenchServer } from './server-process.ts';
 import type { Front, Stage, Work } from './work.ts';
 
 const MANY = 1000;
+/** With fewer, the allocator's noise is larger than their memory. */
+const HELD_STREAMS = 10_000;
 const CONNECTIONS = 10;
 const PUTS_PER_SECOND = 200;
 /** An etcd alone can notify a thousand streams of so many puts. */
@@ -44,6 +46,8 @@ function measure(stage: Stage, front: Front): Promise<Measured[]> {
   return stage.withFront(front, async (server, upstream) => {
     // First of all: new streams would use the memory that a load has left behind.
     const memory = await memoryOfStream(stage, server);
+    // A replica runs for days. Its first few thousand events are handled by code that is not compiled yet.
+    await watch(stage, server, upstream, 1, { putsInFlight: 8 });
     const one = await watch(stage, server, upstream, 1, { putsPerSecond: PUTS_PER_SECOND });
     const few = await watch(stage, server, upstream, 1, { putsPerSecond: CALM_PUTS_PER_SECOND });
     const lightLoad = await watch(stage, server, upstream, MANY, { putsPerSecond: CALM_PUTS_PER_SECOND });
@@ -91,7 +95,7 @@ function watch(
 
 /** By how much it grows when as many again come as are there. */
 async function memoryOfStream(stage: Stage, server: BenchServer): Promise<number> {
-  const streams = stage.isQuick ? 100 : MANY;
+  const streams = stage.isQuick ? 100 : HELD_STREAMS;
   const watchers = { connections: CONNECTIONS, streams, watchersPerStream: 1, keys: [KEY], valueBytes: VALUE_BYTES };
   let before = 0;
   let after = 0;
