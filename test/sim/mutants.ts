@@ -41,7 +41,7 @@ export const MUTANTS: readonly Mutant[] = [
     "  state.send(from, { kind: 'appendEntriesAccepted', index });",
   ),
   mutant(
-    12,
+    22,
     'commit-older-term',
     'entries of earlier terms are committed by counting (figure 3.7)',
     'raft/replication.ts',
@@ -65,7 +65,7 @@ export const MUTANTS: readonly Mutant[] = [
     '    await this.#file.sync().catch(() => undefined);\n    this.#options.onSync',
   ),
   mutant(
-    1,
+    2,
     'end-not-rewritten',
     'what the kernel alone may have is relied on after a start',
     'storage/wal/wal-bounds.ts',
@@ -129,7 +129,7 @@ export const MUTANTS: readonly Mutant[] = [
     'const isFree = true;',
   ),
   mutant(
-    1,
+    24,
     'vote-for-short-log',
     'votes are given whatever the log of the candidate',
     'raft/election.ts',
@@ -153,7 +153,7 @@ export const MUTANTS: readonly Mutant[] = [
     'return sorted[Math.floor(voters.length / 2)] as number;',
   ),
   mutant(
-    2,
+    1,
     'heartbeat-commits-anything',
     "a heartbeat carries a commit index that the follower's log may not agree with",
     'raft/replication.ts',
@@ -169,7 +169,7 @@ export const MUTANTS: readonly Mutant[] = [
     'const entries = this.slice(this.#applying + 1, this.#commit, bytesMax);',
   ),
   mutant(
-    2,
+    12,
     'read-before-own-commit',
     'a leader serves reads before it has committed in its own term',
     'raft/replication.ts',
@@ -293,7 +293,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   // ---- Leases ----
   mutant(
-    1716380379,
+    151,
     'renewed-while-ending',
     'a lease is renewed though its revocation may be in the log',
     'lease/lessor.ts',
@@ -358,7 +358,7 @@ export const MUTANTS: readonly Mutant[] = [
     '      watcher.minRev = startRev + 1;\n      this.toUnsynced',
   ),
   mutant(
-    1,
+    2,
     'progress-too-soon',
     'a progress notification does not wait for the watchers that lag',
     'watch/watcher-states.ts',
@@ -366,7 +366,7 @@ export const MUTANTS: readonly Mutant[] = [
     'stream.behind >= 0 && !stream.anyStartsAfter',
   ),
   mutant(
-    4,
+    2,
     'slow-count-leaks',
     'a watcher that is cancelled while it lags stays in the gauge',
     'watch/watcher-states.ts',
@@ -406,7 +406,7 @@ export const MUTANTS: readonly Mutant[] = [
     'next: undefined',
   ),
   mutant(
-    2,
+    4,
     'window-ends-one-late',
     'a pass that ends early counts the revision that it did not read',
     'watch/sync-window.ts',
@@ -478,7 +478,7 @@ export const MUTANTS: readonly Mutant[] = [
     'first.minRev = next;',
   ),
   mutant(
-    2,
+    1,
     'cancelled-leaves-events',
     'what waits for a watcher is sent though it was cancelled',
     'watch/watch-stream.ts',
@@ -486,7 +486,7 @@ export const MUTANTS: readonly Mutant[] = [
     '',
   ),
   mutant(
-    4,
+    8,
     'pending-count-leaks',
     'events that are dropped with their watcher stay in the gauge',
     'watch/watch-stream.ts',
@@ -514,7 +514,7 @@ export const MUTANTS: readonly Mutant[] = [
 
   // ---- Replicas ----
   mutant(
-    35,
+    59,
     'replica-reads-early',
     'a replica serves a linearizable read before it has caught up with the cluster',
     'replica/copy/lag.ts',
@@ -522,7 +522,7 @@ export const MUTANTS: readonly Mutant[] = [
     '      return 0;',
   ),
   mutant(
-    35,
+    27,
     'replica-copies-too-early',
     'a replica copies the state one revision before the one that it takes it for',
     'replica/copy/full-copy.ts',
@@ -530,7 +530,7 @@ export const MUTANTS: readonly Mutant[] = [
     'this.#isCompacted ? 0 : this.#options.revision - 1;',
   ),
   mutant(
-    51,
+    35,
     'replica-copies-silently',
     'the watchers of a replica are not notified of a new full copy',
     'replica/replica.ts',
@@ -538,7 +538,7 @@ export const MUTANTS: readonly Mutant[] = [
     '',
   ),
   mutant(
-    7,
+    27,
     'replica-progress-goes-back',
     "a replica's own progress also goes to the watchers that it forwards",
     'replica/watch/forwarded-watchers.ts',
@@ -546,7 +546,7 @@ export const MUTANTS: readonly Mutant[] = [
     'this.#split.sendToClient',
   ),
   mutant(
-    3,
+    43,
     'replica-moves-a-watcher-late',
     'a forwarded watcher skips a revision when it moves to the copy',
     'replica/watch/forwarded-watchers.ts',
