@@ -18,12 +18,13 @@ const FILE_SYSTEMS: Readonly<Record<number, string>> = {
 const BUSY_CORES_MAX = 0.3;
 const BUSY_SAMPLE_MS = 1000;
 
-/** How many cores are in use now. The load average would still show the previous run. */
+/** How many cores other processes use now. The load average would still show the previous run. */
 export async function busyCores(): Promise<number> {
   const busyMs = (): number => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0);
-  const before = busyMs();
+  const [before, ownBefore] = [busyMs(), process.cpuUsage()];
   await sleep(BUSY_SAMPLE_MS);
-  return (busyMs() - before) / BUSY_SAMPLE_MS;
+  const { user, system } = process.cpuUsage(ownBefore);
+  return (busyMs() - before - (user + system) / 1000) / BUSY_SAMPLE_MS;
 }
 
 /** `busyBefore` is the number of busy cores before anything was started. */
